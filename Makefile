@@ -50,7 +50,7 @@ PROGRAMS := $(LOCAL) -p weft-kubectl -p weft-operator
 ALL := --workspace --bins --tests
 
 .PHONY: help deps build run down test-programs test-tools test-client-programs test-rust-programs test-kafka test-clients test-rust test templates container fixtures e2e faults changes life story sim crosscheck queries fuzz fuzz-cmin docs verify fix bench bench-functions clean-run packages
-.PHONY: check check-scripts check-sources verify-tools verify-programs e2e-core test-all check-compiler
+.PHONY: check check-scripts check-sources verify-tools verify-programs e2e-core test-all check-no-kafka
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
@@ -246,9 +246,8 @@ verify-programs: test-programs
 	$(BESIDE) $(CLIPPY)
 	$(BESIDE) python3 .ci/surface/doc_lints.py
 
-check-compiler: deps ## type-check the programs, and the node without Kafka, with the oldest Rust that the README names
-	.ci/oldest-rust cargo check --locked --workspace
-	.ci/oldest-rust cargo check --locked -p weft-node --no-default-features
+check-no-kafka: deps ## type-check the node without Kafka
+	cargo check --locked -p weft-node --no-default-features
 
 fix: ## format and regenerate
 	@.ci/deps verify

@@ -50,7 +50,7 @@ PARTS = {
     "queries": Part(tested=("weft-ledger",)),
     "templates": Part(LOCAL, files=("e2e/templates", "e2e/replays", "examples/*")),
     "clients": WITH_CLIENTS,
-    "compiler": Part(files=(*ALL_SOURCES.files, ".ci/oldest-rust")),
+    "no-kafka": Part(files=ALL_SOURCES.files),
     "container": Part(SHIPPED, files=(*CLIENTS, *PACKAGING, "e2e/container", "e2e/provide")),
     "fabric": WITH_CLIENTS,
     "samples": WITH_CLIENTS,

@@ -1,4 +1,4 @@
-# The checks of .ci/run, side by side, and the oldest Rust that the README names. One job compiles the
+# The checks of .ci/run, side by side, and the node without Kafka. One job compiles the
 # programs and tests, and the jobs that test unpack them.
 name: pull request
 
@@ -21,11 +21,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        goal: [check, clippy, check-compiler]
+        goal: [check, clippy, check-no-kafka]
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0
           persist-credentials: false
@@ -41,7 +41,7 @@ jobs:
     outputs:
       artifact: ${{ steps.upload.outputs.artifact-id }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           # The check of the public surface reads the last release.
           fetch-depth: 0
@@ -52,7 +52,7 @@ jobs:
       # An artifact would lose the executable bits of single files.
       - run: .github/as-root make test-archive ARCHIVE="$RUNNER_TEMP/programs.tar.zst"
       - id: upload
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: programs
           path: ${{ runner.temp }}/programs.tar.zst
@@ -82,13 +82,13 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           # Tests read the files of earlier releases.
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/set-up
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: programs
           path: ${{ runner.temp }}

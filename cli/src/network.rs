@@ -254,6 +254,7 @@ struct Started {
     trouble: Option<String>,
 }
 
+#[expect(clippy::result_large_err, reason = "a command calls it once")]
 async fn start(
     options: &UpOptions,
     progress: &Arc<dyn Progress>,

@@ -37,7 +37,7 @@ impl Pulse {
         let (committed, places) = (Arc::new(committed), Arc::new(Semaphore::new(AT_ONCE)));
         let sending = tokio::spawn(async move {
             let mut ticks = interval(EVERY);
-            for number in 0_u64.. {
+            for number in 0..=u64::MAX {
                 ticks.tick().await;
                 let Ok(place) = places.clone().try_acquire_owned() else { continue };
                 let (gateway, committed) = (gateway.clone(), committed.clone());

@@ -129,7 +129,7 @@ impl Comparison<'_> {
                 format!("the peer had {height} blocks at an earlier check, and has fewer").into()
             );
         }
-        result.resumed_at = Some(earlier.height).filter(|_| earlier.blocks() > 0);
+        result.resumed_at = (earlier.blocks() > 0).then_some(earlier.height);
         let bar = self.bars.add(progress_bar(self.channel, earlier.height..result.height));
         let show = |tally: &Tally| {
             self.metrics.height.set(i64::try_from(tally.height).unwrap_or(i64::MAX));

@@ -194,7 +194,7 @@ impl Caller {
         // A server refuses a huge request and closes before it has read all. The client writes to a
         // buffer, so that the failed write does not hide the refusal.
         let (from_server, mut to_server) = tokio::io::split(self.connect().await?);
-        let (mut from_buffer, to_buffer) = tokio::io::simplex(usize::MAX);
+        let (mut from_buffer, to_buffer) = tokio::io::duplex(usize::MAX);
         let stream = TokioIo::new(tokio::io::join(from_server, to_buffer));
         let (mut sender, connection) = http1::handshake(stream).await?;
         let mut tasks = JoinSet::new();

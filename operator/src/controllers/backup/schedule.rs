@@ -115,7 +115,9 @@ fn times(schedule: &str, created: i64, now: i64) -> Result<(DateTime<Utc>, Durat
         None if schedule.trim() == "@midnight" => "@daily",
         _ => schedule,
     };
-    let parser = CronParser::builder().seconds(Seconds::Disallowed).year(Year::Disallowed).build();
+    let parser = CronParser::builder().seconds(Seconds::Disallowed).year(Year::Disallowed);
+    // As in a CronJob, a step may follow a single number: `5/15`.
+    let parser = parser.sloppy_ranges(true).build();
     let cron: Cron = parser.parse(schedule).map_err(|error| error.to_string())?;
     let [created, now] =
         [created, now].map(|at| DateTime::from_timestamp(at, 0).unwrap_or_default());
@@ -204,6 +206,7 @@ mod tests {
         };
         assert_eq!(at("0 3 * * *", 6 * HOUR), Ok((5 * HOUR, 21 * HOUR)));
         assert_eq!(at("0 3 * * *", 27 * HOUR), Ok((27 * HOUR, 24 * HOUR)));
+        assert_eq!(at("0 2/6 * * *", 9 * HOUR), Ok((8 * HOUR, 5 * HOUR)));
         assert_eq!(at("@hourly", 100 * HOUR + 10), Ok((100 * HOUR, HOUR - 10)));
         assert_eq!(at("@midnight", 25 * HOUR), Ok((24 * HOUR, 23 * HOUR)));
         assert_eq!(at("@every 1h30m", 6 * HOUR), Ok((5 * HOUR, HOUR / 2)));

@@ -124,7 +124,7 @@ fn install(staged: &Path, root: &Path) -> Result<(), FileError> {
 
 /// A directory and all below it, parents first, each with whether it is a directory.
 fn entries(top: &Path) -> Result<Vec<(PathBuf, bool)>, FileError> {
-    let entry = |entry: walkdir::Result<walkdir::DirEntry>| {
+    let entry = |entry: Result<walkdir::DirEntry, walkdir::Error>| {
         let entry = entry.map_err(io::Error::from).map_err(FileError::at("list", top))?;
         Ok((entry.path().to_owned(), entry.file_type().is_dir()))
     };

@@ -292,7 +292,7 @@ pub async fn report_manifest_changes(
 ) -> Infallible {
     // Standard input cannot be read again.
     if !files.iter().all(|file| file.exists()) {
-        return std::future::pending().await;
+        std::future::pending::<()>().await;
     }
     let read = || read_objects(files).ok().map(|reading| reading.manifest);
     let mut sources = Sources::of_paths(files, network_dir);

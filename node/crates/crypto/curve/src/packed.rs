@@ -95,12 +95,12 @@ fn split(words: &[[u64; LANES]; 4], is_negative: &[bool; LANES]) -> Packed {
     for (lane, is_negative) in is_negative.iter().enumerate() {
         let sign = -i32::from(*is_negative);
         let words: Limbs = array::from_fn(|at| words[at][lane]);
-        for at in 0..DIGITS {
+        for (at, lanes) in result.0.iter_mut().enumerate() {
             let digit = match (at * BITS).checked_sub(SCALE_BITS) {
                 Some(start) => digit(&words, start),
                 None => words[0] << SCALE_BITS & MASK,
             };
-            result.0[at][lane] = (digit as i32 ^ sign) - sign;
+            lanes[lane] = (digit as i32 ^ sign) - sign;
         }
     }
     result

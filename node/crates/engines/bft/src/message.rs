@@ -334,7 +334,7 @@ impl SignedReport {
         if self.whole {
             return None;
         }
-        let last = Some(&self.report.last.proposal).filter(|_| !self.is_signed());
+        let last = (!self.is_signed()).then_some(&self.report.last.proposal);
         self.report.in_flight.as_ref().map(|in_flight| in_flight.proposal.as_ref()).or(last)
     }
 }

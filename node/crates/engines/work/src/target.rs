@@ -28,7 +28,7 @@ impl Target {
     pub fn from_bits(bits: u32) -> Option<Self> {
         let negative = bits & 0x0080_0000 != 0;
         let number = expand(bits);
-        (!negative && (1..=256).contains(&number.bits_vartime())).then(|| Self::of(bits))
+        (!negative && (1..=256).contains(&number.bit_width_vartime())).then(|| Self::of(bits))
     }
 
     /// The target that one in about `hashes` hashes meets; at least one in two.
@@ -68,7 +68,7 @@ impl Target {
     fn rounded(number: U512) -> Self {
         let number = number.clamp(U512::ONE, expand(EASIEST));
         // The leading bit is the sign.
-        let length = number.bits_vartime() / 8 + 1;
+        let length = number.bit_width_vartime() / 8 + 1;
         let leading = number.unbounded_shl_vartime(24).unbounded_shr_vartime(8 * length);
         Self::of(length << 24 | u32::from_le_bytes(low_bytes(leading)))
     }

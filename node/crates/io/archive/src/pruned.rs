@@ -55,7 +55,7 @@ impl BlockArchive {
                 let sealed = keys.seal(&name, content)?;
                 (name, sealed)
             }
-            None => (format!("{name}{PLAIN}"), lz4_flex::compress(content)),
+            None => (format!("{name}{PLAIN}"), lz4_flex::block::compress(content)),
         };
         self.repository.put_object(&name.as_str().into(), stored.into()).await?;
         Ok(name)
@@ -83,7 +83,7 @@ impl BlockArchive {
         let content = match (name.ends_with(SEALED), &self.keys) {
             (false, _) => usize::try_from(bytes)
                 .ok()
-                .and_then(|size| lz4_flex::decompress(&stored, size).ok()),
+                .and_then(|size| lz4_flex::block::decompress(&stored, size).ok()),
             (true, Some(keys)) => {
                 key_of(keys, name).ok_or(ReadError::OtherKey)?.open(name, &stored)
             }

@@ -35,7 +35,7 @@ impl Keys {
     pub(crate) fn seal(&self, id: &str, plain: &[u8]) -> Result<Vec<u8>, Unspecified> {
         let mut salt = [0; SALT];
         aws_lc_rs::rand::fill(&mut salt)?;
-        let mut sealed = lz4_flex::compress_prepend_size(plain);
+        let mut sealed = lz4_flex::block::compress_prepend_size(plain);
         let key = derive(self.0.first().ok_or(Unspecified)?, &salt, id)?;
         key.seal_in_place_append_tag(only_nonce(), Aad::empty(), &mut sealed)?;
         Ok([&salt[..], &sealed].concat())
@@ -54,9 +54,7 @@ impl Keys {
         self.0.iter().find_map(|key| {
             let (key, mut buffer) = (derive(key, salt, id).ok()?, sealed.to_vec());
             let packed = key.open_in_place(only_nonce(), Aad::empty(), &mut buffer).ok()?;
-            let (size, packed) = lz4_flex::block::uncompressed_size(packed).ok()?;
-            // LZ4 shrinks nothing to less than a 255th.
-            (size / 256 <= packed.len()).then(|| lz4_flex::decompress(packed, size).ok())?
+            lz4_flex::block::decompress_size_prepended(packed).ok()
         })
     }
 }

@@ -55,15 +55,17 @@ fn scan(text: &str, document: &mut usize) -> Result<Vec<Mention>, Stop> {
     for token in Scanner::with_options(StrInput::new(text), options) {
         let (span, kind) = token.map_err(stop)?.into_parts();
         match kind {
-            TokenType::DocumentStart => *document += usize::from(values > 0),
-            TokenType::Anchor(_) | TokenType::Alias(_) => {
-                let is_anchor = matches!(kind, TokenType::Anchor(_));
+            TokenType::DocumentStart { .. } => *document += usize::from(values > 0),
+            TokenType::Anchor { .. } | TokenType::Alias { .. } => {
+                let is_anchor = matches!(kind, TokenType::Anchor { .. });
                 let start = span.start.byte_offset().unwrap_or_default() + 1;
                 let name = start..start + name_at(text, start).len();
                 mentions.push(Mention { is_anchor, name });
                 values += usize::from(!is_anchor);
             }
-            TokenType::Scalar(..) | TokenType::FlowSequenceStart | TokenType::FlowMappingStart => {
+            TokenType::Scalar { .. }
+            | TokenType::FlowSequenceStart { .. }
+            | TokenType::FlowMappingStart { .. } => {
                 values += 1;
             }
             _ => {}

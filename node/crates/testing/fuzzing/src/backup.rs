@@ -24,7 +24,7 @@ pub(crate) fn backup(data: &[u8]) {
     let stored = match layer % 3 {
         0 => rest.to_vec(),
         1 => seal(rest),
-        _ => seal(&lz4_flex::compress_prepend_size(rest)),
+        _ => seal(&lz4_flex::block::compress_prepend_size(rest)),
     };
     let digest = sha256(&stored);
     let segment =

@@ -66,7 +66,7 @@ pub fn duel(make: impl FnOnce(Options) -> Make, seed: u64) -> Result<(u64, usize
             let leaders = (1..=size).filter_map(|id| world.status(id)).filter(leads);
             let newest = leaders.max_by_key(|it| it.term).filter(|it| it.term > deposed);
             if let Some(leader) = newest.filter(|_| rng.range(0, 8) == 0) {
-                let other = Some(rng.range(1, size + 1)).filter(|_| size == 5);
+                let other = (size == 5).then_some(rng.range(1, size + 1));
                 world.heal();
                 world.partition(&other.into_iter().chain([leader.node]).collect());
                 deposed = leader.term;

@@ -158,10 +158,10 @@ impl Pom {
         while open.len() <= MAX_POM_DEPTH {
             match reader.read_event() {
                 Ok(Event::Start(tag)) => {
-                    open.push(String::from_utf8_lossy(tag.local_name().as_ref()).into_owned());
+                    open.push(tag.local_name().as_ref().to_owned());
                     content.clear();
                 }
-                Ok(Event::Text(part)) => content.push_str(&String::from_utf8_lossy(&part)),
+                Ok(Event::Text(part)) => content.push_str(&part),
                 Ok(Event::End(_)) => {
                     texts.push((
                         open.get(1..).unwrap_or_default().join("/"),

@@ -183,7 +183,7 @@ impl Kv for FaultyKv {
 
     fn write(&self, batch: Batch, durability: Durability) -> Result<(), KvError> {
         let take = |left: usize| left.checked_sub(1);
-        if self.left.fetch_update(Ordering::SeqCst, Ordering::SeqCst, take).is_ok() {
+        if self.left.try_update(Ordering::SeqCst, Ordering::SeqCst, take).is_ok() {
             return self.inner.write(batch, durability);
         }
         if self.fault == Fault::After {

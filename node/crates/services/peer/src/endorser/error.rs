@@ -129,7 +129,7 @@ pub enum RunError {
         /// The channel.
         channel: String,
         /// The cause.
-        source: ResolveError,
+        source: Box<ResolveError>,
     },
     /// The channel has forked, so this peer's state may not be the channel's.
     #[error("failed to endorse: {0}")]

@@ -129,7 +129,7 @@ impl EndorserParts {
         let undefined = |source| RunError::Undefined {
             chaincode: chaincode.clone(),
             channel: admitted.channel_id().to_owned(),
-            source,
+            source: Box::new(source),
         };
         let state = reading(|| self.state(admitted)).await;
         let state = state.ok_or_else(|| undefined(ResolveError::NoChannel))?;

@@ -60,7 +60,11 @@ fn backups() -> [Seed; 4] {
     let index = br#"{"version":1,"contents":{},"copies":{"all":[{"digest":"00","bytes":1}]}}"#;
     [
         ("backup", "unsealed", join(0, &[(0, vec![0; 64])])),
-        ("backup", "compressed", [vec![1], lz4_flex::compress_prepend_size(&records)].concat()),
+        (
+            "backup",
+            "compressed",
+            [vec![1], lz4_flex::block::compress_prepend_size(&records)].concat(),
+        ),
         ("backup", "copy", [vec![2], records].concat()),
         ("backup", "index", [&[2], &index[..]].concat()),
     ]

@@ -418,7 +418,7 @@ impl World {
                     Some(address) => {
                         let Some(to) = self.at(&address) else { return };
                         // Consenters of a BFT channel do not answer.
-                        let ticket = Some(ticket).filter(|_| self.kind.trusts_leader());
+                        let ticket = self.kind.trusts_leader().then_some(ticket);
                         self.hand(Handed { from: host, life, ticket, to, envelope, sequence });
                     }
                     None => running.answers.push_back(Input::Answered(ticket, Answer::NotNow)),
