@@ -396,11 +396,11 @@ spec:
             - name: WEFT_CONSOLE_IMAGE
               value: "weft-operator:0.3.0"
             - name: WEFT_GO_IMAGE
-              value: "golang:1.26"
+              value: "golang:1.27"
             - name: WEFT_NODEJS_IMAGE
-              value: "node:24"
+              value: "node:26"
             - name: WEFT_JAVA_IMAGE
-              value: "maven:3-eclipse-temurin-21"
+              value: "maven:3-eclipse-temurin-25"
             - name: WEFT_LISTEN
               value: 0.0.0.0:8080
             - name: WEFT_LEADER_ELECT

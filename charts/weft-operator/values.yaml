@@ -17,9 +17,9 @@ nodeImage:
   tag: ""
   digest: ""
 toolchainImages:
-  go: golang:1.26
-  node: node:24
-  java: maven:3-eclipse-temurin-21
+  go: golang:1.27
+  node: node:26
+  java: maven:3-eclipse-temurin-25
 imagePullSecrets: []
 
 crds:

@@ -32,8 +32,8 @@ const NODE: &str = "usr/local/bin/node";
 const NPM: &str = "usr/local/lib/node_modules/npm";
 const NODE_LICENCE: &str = "usr/local/share/doc/node/LICENSE";
 /// The oldest Node.js that the projects of `weft init` run on.
-const OLDEST_NODE: (u32, u32) = (20, 9);
-const NODE_REMEDY: &str = "put a build of nodejs.org, version 20.9 or newer, first on the PATH";
+const OLDEST_NODE: u32 = 26;
+const NODE_REMEDY: &str = "put a build of nodejs.org, version 26 or newer, first on the PATH";
 
 /// The toolchain's files, and where they come from.
 #[derive(Debug, Default)]
@@ -211,8 +211,7 @@ impl Node {
         let output = output.with_context(|| format!("failed to run node; {NODE_REMEDY}"))?;
         let node: Node = serde_json::from_slice(&output.stdout)
             .with_context(|| format!("failed to read what node prints; {NODE_REMEDY}"))?;
-        let mut numbers = node.version.split('.').map(|number| number.parse().ok());
-        let release: Option<(u32, u32)> = numbers.next().flatten().zip(numbers.next().flatten());
+        let release = node.version.split('.').next().and_then(|major| major.parse::<u32>().ok());
         if release < Some(OLDEST_NODE) {
             bail!("Node.js {} is too old; {NODE_REMEDY}", node.version);
         }

@@ -270,9 +270,9 @@ fn a_private_key_is_found() {
 #[test]
 fn the_development_image_needs_a_node_that_can_be_copied() {
     for (described, reason) in [
-        (json!({"program": "/a/bin/node", "version": "18.20.4", "is_split": false}), "is too old"),
+        (json!({"program": "/a/bin/node", "version": "24.11.0", "is_split": false}), "is too old"),
         (
-            json!({"program": "/a/bin/node", "version": "22.1.0", "is_split": true}),
+            json!({"program": "/a/bin/node", "version": "26.1.0", "is_split": true}),
             "does not bring",
         ),
     ] {

@@ -46,13 +46,13 @@ pub struct RunArgs {
     #[arg(long, env = "WEFT_CONSOLE_IMAGE", default_value = concat!("weft-operator:", env!("CARGO_PKG_VERSION")))]
     pub console_image: String,
     /// Image in which source packages in Go are built and run.
-    #[arg(long, env = "WEFT_GO_IMAGE", default_value = "golang:1.26")]
+    #[arg(long, env = "WEFT_GO_IMAGE", default_value = "golang:1.27")]
     pub go_image: String,
     /// Image in which source packages for Node.js are built and run.
-    #[arg(long, env = "WEFT_NODEJS_IMAGE", default_value = "node:24")]
+    #[arg(long, env = "WEFT_NODEJS_IMAGE", default_value = "node:26")]
     pub nodejs_image: String,
     /// Image in which source packages in Java are built and run.
-    #[arg(long, env = "WEFT_JAVA_IMAGE", default_value = "maven:3-eclipse-temurin-21")]
+    #[arg(long, env = "WEFT_JAVA_IMAGE", default_value = "maven:3-eclipse-temurin-25")]
     pub java_image: String,
     /// Folder of the backups whose destination is a volume.
     #[arg(long, env = "WEFT_BACKUP_DIR")]
