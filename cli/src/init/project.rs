@@ -224,7 +224,7 @@ const JAVA: Template = Template {
     ignored: "/target/\n",
     build: &["mvn package"],
     command: r#"[java, -cp, "target/classes:target/dependency/*", org.hyperledger.fabric.contract.ContractRouter]"#,
-    run_client: "java -cp 'target/classes:target/dependency/*' greeter.Client",
+    run_client: "java --enable-native-access=ALL-UNNAMED -cp 'target/classes:target/dependency/*' greeter.Client",
 };
 
 const RUST: Template = Template {
