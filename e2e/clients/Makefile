@@ -8,25 +8,25 @@ CARGO_TARGET_DIR ?= $(HOME)/.cache/weft/target
 WEFT_BIN ?= $(CARGO_TARGET_DIR)/debug
 export WEFT_BIN
 
-# The programs in Java are built here, where Java and Maven are; elsewhere their tests are skipped.
+# The programs in Java are built here, where Java 25 and Maven are; elsewhere their tests are skipped.
 JAVA_CONTRACT ?= $(HOME)/.cache/weft/clients/java
 JAVA_ENROLLMENT ?= $(HOME)/.cache/weft/clients/enrollment
 JAVA_GM ?= $(HOME)/.cache/weft/clients/gm
 JAVA_GM_CLIENT ?= $(HOME)/.cache/weft/clients/gm-client
 export JAVA_CONTRACT JAVA_ENROLLMENT JAVA_GM JAVA_GM_CLIENT
 JAVA := $(addsuffix /.built,$(JAVA_CONTRACT) $(JAVA_ENROLLMENT) $(JAVA_GM) $(JAVA_GM_CLIENT))
-MAVEN := $(and $(shell command -v javac),$(shell command -v mvn))
+MAVEN := $(and $(shell javac --version 2>/dev/null | grep -E '^javac (2[5-9]|[3-9][0-9])'),$(shell command -v mvn))
 
-# The same for the contract in Go, whose dependencies need Go 1.24.
+# The same for the contract in Go, which needs Go 1.27.
 GO_CONTRACT ?= $(HOME)/.cache/weft/clients/go
 export GO_CONTRACT
-GO := $(shell go version 2>/dev/null | grep -E 'go1\.(2[4-9]|[3-9][0-9])')
+GO := $(shell go version 2>/dev/null | grep -E 'go1\.(2[7-9]|[3-9][0-9])')
 
 SCHEMATHESIS := tests/console/.venv/.installed
 
 # The generators of clients of the console.
 PYTHON_GENERATOR := tests/console/generated/.venv/.installed
-GENERATOR_VERSION := 7.14.0
+GENERATOR_VERSION := 7.27.0
 OPENAPI_GENERATOR := $(HOME)/.cache/weft/clients/openapi-generator-cli-$(GENERATOR_VERSION).jar
 
 # The twin of the coin contract, in TypeScript.
@@ -60,7 +60,7 @@ console-clients: node_modules/.installed $(OPENAPI_GENERATOR) $(PYTHON_GENERATOR
 	@OPENAPI_GENERATOR=$(OPENAPI_GENERATOR) node tests/console/generated/main.mjs $(ONLY)
 
 $(OPENAPI_GENERATOR):
-	mvn --quiet --batch-mode org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy \
+	mvn --quiet --batch-mode org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy \
 	    -Dartifact=org.openapitools:openapi-generator-cli:$(GENERATOR_VERSION) -DoutputDirectory=$(@D)
 
 # These two take built programs from FABRIC_SAMPLES; see README.md.
@@ -142,9 +142,9 @@ SHARED_PIP = $(shell python3 -m pip --help 2>/dev/null | grep -e '--python ')
 .venv/.installed: requirements.txt
 $(SCHEMATHESIS): tests/console/requirements.txt
 $(PYTHON_GENERATOR): tests/console/generated/requirements.txt
-.venv/.installed $(SCHEMATHESIS) $(PYTHON_GENERATOR):
-	python3 -m venv $(if $(SHARED_PIP),--without-pip) $(@D)
-	$(if $(SHARED_PIP),python3 -m pip --python $(@D)/bin/python,$(@D)/bin/pip) install --quiet --disable-pip-version-check --no-compile --no-deps -r $<
+.venv/.installed $(SCHEMATHESIS) $(PYTHON_GENERATOR): ../../.python-version
+	python3 -m venv --clear $(if $(SHARED_PIP),--without-pip) $(@D)
+	$(if $(SHARED_PIP),python3 -m pip --python $(@D)/bin/python,$(@D)/bin/pip) install --quiet --disable-pip-version-check --no-compile --no-deps -r $(filter %.txt,$^)
 	@touch $@
 
 $(GO_CONTRACT)/counter: $(addprefix contracts/go/,main.go go.mod go.sum)
@@ -153,9 +153,11 @@ $(GO_CONTRACT)/counter: $(addprefix contracts/go/,main.go go.mod go.sum)
 JAVA_PROJECTS := contracts/java enrollment gm ../../examples/gm-clients
 # Maven takes longer to start than to build, so one run builds all. The options make a short run cheap.
 # It knows a project's directory for results only by the project's name, which the links translate.
+# It never removes the jars of earlier versions.
 export MAVEN_OPTS ?= -XX:TieredStopAtLevel=1 -XX:+UseSerialGC
 $(JAVA) &: $(shell find $(JAVA_PROJECTS) -name pom.xml -o -name '*.java')
 	mkdir -p $(dir $(JAVA))
+	rm -rf $(addsuffix dependency,$(dir $(JAVA)))
 	links=$$(mktemp -d); trap 'rm -r "$$links"' EXIT; \
 	ln -s $(abspath $(JAVA_CONTRACT)) "$$links/keyvalue"; \
 	ln -s $(abspath $(JAVA_ENROLLMENT)) "$$links/enrollment"; \

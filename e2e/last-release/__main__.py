@@ -4,7 +4,6 @@ See docs/internals/testing.md.
 """
 
 import argparse
-import shutil
 import sys
 import tempfile
 import time
@@ -30,8 +29,6 @@ def unpack(build_dir: Path) -> Path:
     with tempfile.NamedTemporaryFile() as archive:
         run(["git", "archive", f"--output={archive.name}", commit], CHECKOUT)
         run(["tar", "--extract", "--file", archive.name], source)
-    # The release's libraries have no builds for a newer Python than today's have.
-    shutil.copy(CHECKOUT / ".python-version", source)
     return source
 
 

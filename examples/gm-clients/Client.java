@@ -37,6 +37,8 @@ public class Client {
         for (var root : CertificateFactory.getInstance("X.509", "BC").generateCertificates(new FileInputStream(org.tlsCaCert()))) {
             roots.setCertificateEntry("root" + roots.size(), root);
         }
+        // First, because this starts the JDK's own TLS, which refuses the properties below.
+        var builder = OkHttpChannelBuilder.forTarget(org.peer());
         if (isGm) { // RFC 8998
             System.setProperty("jdk.tls.client.cipherSuites", "TLS_SM4_GCM_SM3");
             System.setProperty("jdk.tls.namedGroups", "curveSM2");
@@ -47,7 +49,7 @@ public class Client {
         trust.init(roots);
         var context = SSLContext.getInstance("TLSv1.3", jsse);
         context.init(null, trust.getTrustManagers(), null);
-        return OkHttpChannelBuilder.forTarget(org.peer()).overrideAuthority(org.tlsServerName()).sslSocketFactory(context.getSocketFactory())
+        return builder.overrideAuthority(org.tlsServerName()).sslSocketFactory(context.getSocketFactory())
                 .tlsConnectionSpec(new String[] {"TLSv1.3"}, new String[] {isGm ? "TLS_SM4_GCM_SM3" : "TLS_AES_128_GCM_SHA256"}).build();
     }
 

@@ -179,7 +179,7 @@ test('affiliations are created, read, renamed and deleted, with their members by
 });
 
 const java = process.env.JAVA_ENROLLMENT ?? '';
-const skip = !fs.existsSync(path.join(java, 'classes')) && missingTool('Java 17 with Maven');
+const skip = !fs.existsSync(path.join(java, 'classes')) && missingTool('Java 25 with Maven');
 
 test("Java's client makes every call, and its user transacts", { skip }, async () => {
     const options = ['-ea', ...SHORT_RUN, ...classPaths(java)];

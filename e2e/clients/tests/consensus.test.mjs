@@ -82,7 +82,7 @@ async function withBrokers(manifest, dir) {
 }
 
 // Three brokers are slow to start, and `releases::kafka` of the Rust tests always runs orderers on them.
-const skipsKafka = longVariant('fabric-gateway on Kafka') || (!(await hasJava()) && missingTool('Java 17 with Maven'));
+const skipsKafka = longVariant('fabric-gateway on Kafka') || (!(await hasJava()) && missingTool('Java 25 with Maven'));
 
 for (const { consensus, file, victim, brokers, isLong } of EXAMPLES) {
     const skip = (brokers && skipsKafka) || (isLong && longVariant(`fabric-gateway on ${consensus}`));

@@ -10,9 +10,9 @@ import { longVariant, missingTool } from '../lib/skip.mjs';
 
 const CLIENTS = 6;
 const SHIMS = [
-    { name: 'golang', add: 'Add', takesTurns: true, tool: 'Go 1.24' },
+    { name: 'golang', add: 'Add', takesTurns: true, tool: 'Go 1.27' },
     { name: 'nodejs', add: 'Add', takesTurns: true },
-    { name: 'java', add: 'add', takesTurns: false, tool: 'Java 17 with Maven' },
+    { name: 'java', add: 'add', takesTurns: false, tool: 'Java 25 with Maven' },
     // This shim loses answers that two calls write at once, whatever peer has called.
     { name: 'python', add: 'add', takesTurns: false, losesAnswers: true },
 ];

@@ -16,7 +16,7 @@ const others = [java, implementations.gmsslPyx(), implementations.gmssl(), imple
 const all = [weft, ...others];
 after(() => all.forEach((one) => one.close()));
 
-const needsJava = { skip: !java && missingTool('Java 17 with Maven') };
+const needsJava = { skip: !java && missingTool('Java 25 with Maven') };
 /** How many random cases BouncyCastle gets. */
 const CASES = Number(process.env.WEFT_CASES ?? (process.env.WEFT_CAMPAIGN ? 1e6 : 200));
 /** The order of the curve (GB/T 32918.5). */

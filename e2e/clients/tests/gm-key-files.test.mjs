@@ -15,7 +15,7 @@ import { missingTool } from '../lib/skip.mjs';
 import { bin } from '../lib/weft.mjs';
 
 const PASSWORD = 'a password';
-const needsJava = { skip: !classPath && missingTool('Java 17 with Maven') };
+const needsJava = { skip: !classPath && missingTool('Java 25 with Maven') };
 
 const java = (operation, key) => execFileSync('java', [...SHORT_RUN, ...classPath, 'KeyFiles', operation, PASSWORD, key], { encoding: 'utf8' }).trim();
 const numberOf = (base64) => createPrivateKey({ key: Buffer.from(base64, 'base64'), format: 'der', type: 'pkcs8' }).export({ format: 'jwk' }).d;

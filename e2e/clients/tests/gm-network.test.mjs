@@ -19,7 +19,7 @@ const checkout = (file) => path.join(here, '../..', file);
 const source = (name) => fs.readFileSync(checkout(`examples/gm-clients/${name}`), 'utf8');
 const REASON = /channel supply uses SM2 and SM3, which unmodified Fabric clients do not know/;
 const built = process.env.JAVA_GM_CLIENT ?? '';
-const needsJava = { skip: !fs.existsSync(path.join(built, 'classes')) && missingTool('Java 17 with Maven') };
+const needsJava = { skip: !fs.existsSync(path.join(built, 'classes')) && missingTool('Java 25 with Maven') };
 
 // As text, so that its imports are found among the packages of this folder.
 const node = (...args) => run(process.execPath, ['--input-type=module', '--eval', source('client.mjs'), 'client.mjs', ...args], { cwd: here });

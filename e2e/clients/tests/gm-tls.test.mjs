@@ -18,7 +18,7 @@ import { missingTool } from '../lib/skip.mjs';
 import { here, logTails, weft } from '../lib/weft.mjs';
 
 const built = process.env.JAVA_GM ?? '';
-const needsJava = { skip: !fs.existsSync(path.join(built, 'classes')) && missingTool('Java 17 with Maven') };
+const needsJava = { skip: !fs.existsSync(path.join(built, 'classes')) && missingTool('Java 25 with Maven') };
 
 describe('GM TLS', () => {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'weft-gm-tls-'));

@@ -16,7 +16,7 @@ const network = new Network();
 const { chaincodes } = await network.status();
 const isThere = chaincodes.some((one) => one.name.endsWith('.java'));
 
-describe('a contract in Java', { skip: !isThere && missingTool('Java 17 with Maven') }, () => {
+describe('a contract in Java', { skip: !isThere && missingTool('Java 25 with Maven') }, () => {
     // The library takes only the status codes 200, 400 and 500 from another contract, not its 404.
     contractSuite(network, 'java', { refused: /Error during contract method execution/ });
 

@@ -38,7 +38,7 @@ const LEFT_OUT = [
 const SHADE_PLUGIN = `
 <plugin>
   <artifactId>maven-shade-plugin</artifactId>
-  <version>3.6.0</version>
+  <version>3.6.2</version>
   <executions><execution>
     <phase>package</phase>
     <goals><goal>shade</goal></goals>
@@ -153,7 +153,7 @@ async function exercise(t, root, dir) {
         await answers();
     });
 
-    const skip = !hasJava && missingTool('Java 17 with Maven');
+    const skip = !hasJava && missingTool('Java 25 with Maven');
     await t.test('java: is built and called, and the unused contract stops', { skip }, async () => {
         const before = contractProcesses(dir);
         writeJavaProject(path.join(root, 'java'));

@@ -9,7 +9,7 @@
   <version>1.0.0</version>
 
   <properties>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- Where everything is built: `mvn -Doutput=FOLDER`. -->
     <output>${project.basedir}/target</output>
@@ -19,7 +19,7 @@
     <dependency>
       <groupId>org.hyperledger.fabric-chaincode-java</groupId>
       <artifactId>fabric-chaincode-shim</artifactId>
-      <version>2.5.8</version>
+      <version>2.5.11</version>
     </dependency>
     <!-- These two are of the shim's own; it does not pass them on to those who compile with it. -->
     <dependency>
@@ -30,7 +30,7 @@
     <dependency>
       <groupId>org.json</groupId>
       <artifactId>json</artifactId>
-      <version>20251224</version>
+      <version>20261213</version>
     </dependency>
   </dependencies>
 
@@ -40,12 +40,12 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.13.0</version>
+        <version>3.16.0</version>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.8.1</version>
+        <version>3.11.0</version>
         <configuration>
           <includeScope>runtime</includeScope>
         </configuration>

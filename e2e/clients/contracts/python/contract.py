@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A contract on the unmodified fabric-chaincode-python, run as a service."""
 
+import asyncio
 import json
 
 from fabric_chaincode_python.fabric_contract_api import Contract, ContractChaincode, TransactionContext
@@ -66,4 +67,6 @@ class KeyValue(Contract):
 
 
 if __name__ == "__main__":
+    # The library expects an event loop, which Python does not create by itself.
+    asyncio.set_event_loop(asyncio.new_event_loop())
     ContractChaincode.new_chaincode(KeyValue()).start()

@@ -49,7 +49,7 @@ export const LANGUAGES = {
 
     async java(document, folder) {
         await generate('java', document, folder);
-        const copy = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
+        const copy = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies';
         await tool(folder, 'mvn', ['--quiet', '--batch-mode', copy, '-DincludeScope=compile']);
         const sources = fs
             .readdirSync(path.join(folder, 'src/main'), { recursive: true })
