@@ -75,8 +75,17 @@ class Build:
         for name, package_id in dependencies.items():
             files = self._files(package_id)
             library = Path(next((file for file in files if file.endswith(".rmeta")), files[0]))
-            arguments += [f"--extern={name}={library}", f"-Ldependency={library.parent}"]
-        return list(dict.fromkeys(arguments))
+            arguments.append(f"--extern={name}={library}")
+        return arguments + self.search_paths()
+
+    def search_paths(self) -> list[str]:
+        """The options that find the dependencies' dependencies: each has its own directory."""
+        directories = {
+            Path(file).parent
+            for message in self._libraries()
+            for file in message["filenames"]
+        }
+        return [f"-Ldependency={directory}" for directory in sorted(directories)]
 
     def _variables(self, package: Any, crate: str) -> dict[str, str]:
         """The variables of Cargo that `env!` may name."""
@@ -90,15 +99,18 @@ class Build:
 
     def _files(self, package_id: str) -> list[str]:
         """The files of a package's library; the first can be linked."""
-        libraries = [
-            message
-            for message in self._messages
-            if message["reason"] == "compiler-artifact"
-            and message["package_id"] == package_id
-            and not message["profile"]["test"]
-            and message["target"]["kind"][0] not in NOT_LIBRARIES
-        ]
+        libraries = [one for one in self._libraries() if one["package_id"] == package_id]
         if not libraries:
             raise CheckError(f"Cargo reports no built library for {package_id}")
         # Build scripts may use a second copy with fewer features.
         return list(max(libraries, key=lambda library: len(library["features"]))["filenames"])
+
+    def _libraries(self) -> list[Any]:
+        """Cargo's messages about the libraries that it has built."""
+        return [
+            message
+            for message in self._messages
+            if message["reason"] == "compiler-artifact"
+            and not message["profile"]["test"]
+            and message["target"]["kind"][0] not in NOT_LIBRARIES
+        ]

@@ -54,4 +54,4 @@ def has_code(page: Path) -> bool:
 def _externs(setup: Setup, crates: Iterable[str]) -> list[str]:
     names = {crate.replace("-", "_") for crate in crates}
     externs = [f"--extern={name}={setup.build.linkable(name)}" for name in sorted(names)]
-    return [*externs, f"-Ldependency={setup.bin_dir / 'deps'}"]
+    return [*externs, *setup.build.search_paths()]

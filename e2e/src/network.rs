@@ -362,14 +362,20 @@ fn print_logs(dir: &Path) {
     }
 }
 
-/// The folder of the built programs: `PROGRAM_DIR`, or the one above this test's own.
+/// The directory of the built programs: `PROGRAM_DIR`, or that of this test's profile in Cargo's
+/// target directory.
 ///
 /// # Errors
 /// When they have not been built.
 pub fn programs() -> anyhow::Result<PathBuf> {
-    let own = std::env::current_exe()?;
-    let folder = own.parent().and_then(Path::parent).context("no folder above the test")?;
-    let folder = std::env::var_os("PROGRAM_DIR").map_or_else(|| folder.to_owned(), PathBuf::from);
+    let folder = match std::env::var_os("PROGRAM_DIR") {
+        Some(named) => PathBuf::from(named),
+        None => {
+            let own = std::env::current_exe()?;
+            let profile = own.ancestors().find(|above| above.join("weft").is_file());
+            profile.context("weft is not built: make test-programs")?.to_owned()
+        }
+    };
     for program in ["weft", "weft-node", "asset-contract"] {
         if !folder.join(program).is_file() {
             bail!("{program} is not built: cargo build -p weft-node -p weft-cli -p asset-contract");
