@@ -81,9 +81,12 @@ fn read(program: &Path) -> anyhow::Result<Elf> {
 }
 
 /// Names and files of everything that the loader would load for `program` (`ld.so --list`).
+///
+/// Without its cache the loader takes the distribution's libraries, also where another compiler has
+/// registered its own.
 fn list(loader: &Path, program: &Path) -> anyhow::Result<Vec<(String, PathBuf)>> {
     let output = Command::new(loader)
-        .arg("--list")
+        .args(["--inhibit-cache", "--list"])
         .arg(program)
         // A developer's preloaded libraries are not part of the program.
         .env_remove("LD_PRELOAD")
@@ -91,7 +94,8 @@ fn list(loader: &Path, program: &Path) -> anyhow::Result<Vec<(String, PathBuf)>>
         .output()
         .with_context(|| format!("failed to run {}", loader.display()))?;
     let text = String::from_utf8_lossy(&output.stdout);
-    if !output.status.success() {
+    // It only warns of a library that is too old for the program.
+    if !output.status.success() || !output.stderr.is_empty() {
         bail!(
             "failed to list the libraries of {}: {}",
             program.display(),
