@@ -7,12 +7,13 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// Where reasons are given.
-const SOURCES: [&str; 10] = [
+const SOURCES: [&str; 11] = [
     "src/controllers",
     "crates/converge/src",
     "crates/objects/src/conditions.rs",
     "crates/objects/src/restore.rs",
     "crates/plan/src/consenters.rs",
+    "crates/plan/src/consortium/exclusion.rs",
     "crates/plan/src/consortium/review.rs",
     "crates/plan/src/consortium/turn.rs",
     "crates/plan/src/facts.rs",

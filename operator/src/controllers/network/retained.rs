@@ -234,7 +234,8 @@ mod tests {
         }
         // The orderers were asked, and none serves here.
         let kept = kept(&server).await;
-        assert_eq!(kept.why("supply"), Some("no orderer returns the config"));
+        let why = kept.why("supply").unwrap();
+        assert!(why.starts_with("no orderer returns the config: failed to connect"), "{why}");
         assert!(!kept.is_in_sync());
     }
 

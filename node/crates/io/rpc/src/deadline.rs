@@ -149,7 +149,7 @@ mod tests {
     fn only_a_timeout_of_the_right_form_counts() {
         let check = |text: &str, expected: Option<Duration>| {
             let mut headers = HeaderMap::new();
-            headers.insert("grpc-timeout", text.parse().unwrap());
+            headers.insert("grpc-timeout", text.as_bytes().try_into().unwrap());
             assert_eq!(timeout_of(&headers), expected, "{text:?}");
         };
         check("15S", Some(Duration::from_secs(15)));

@@ -58,13 +58,16 @@ impl Ca {
         params.distinguished_name.push(DnType::CommonName, name);
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-        let issuer = Issuer::new(params.clone(), KeyPair::generate().unwrap());
+        let issuer = Issuer::new(
+            params.clone(),
+            KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap(),
+        );
         let root = Self { issuer, der: Vec::new().into(), profile };
         Self { der: root.certify(&params, root.issuer.key(), profile), ..root }
     }
 
     pub fn below(&self, params: CertificateParams) -> Self {
-        let key = KeyPair::generate().unwrap();
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
         let der = self.certify(&params, &key, self.profile);
         Self { issuer: Issuer::new(params, key), der, profile: self.profile }
     }
@@ -83,7 +86,7 @@ impl Ca {
 
     /// A certificate for a new key of `profile`, which need not be the CA's own.
     pub fn issue_for(&self, profile: Profile, params: &CertificateParams) -> Leaf {
-        let key = KeyPair::generate().unwrap();
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
         let cert = pem::encode("CERTIFICATE", &self.certify(params, &key, profile));
         Leaf { cert, key: key_pem(profile, &key) }
     }
