@@ -26,6 +26,8 @@ use crate::register::ChaincodeSupport;
 use crate::shared::Shared;
 
 const LOOPBACK: &str = "127.0.0.1";
+/// What contracts dial. Node.js refuses an IP address as the name of a TLS server.
+const HOST: &str = "localhost";
 /// The CA's name, in its certificate and among the roots of `chaincode.listen`.
 const CA_NAME: &str = "contracts started by the peer";
 /// The certificates become useless when the peer exits, and must be valid until then, however the
@@ -71,14 +73,14 @@ async fn open_port(shared: &Arc<Shared>, launcher: &Launcher) -> Result<PrivateP
         CaProfile { name: Name::common(CA_NAME), validity: ALWAYS, max_path_len: Some(0) };
     let ca = CertificateAuthority::new_root(PrivateKey::generate()?, &profile)?;
 
-    let (certificate, key) = issue_leaf(&ca, "peer", SubjectAltName::host(LOOPBACK))?;
+    let (certificate, key) = issue_leaf(&ca, "peer", SubjectAltName::host(HOST))?;
     let identity = TlsIdentity::from_pem(certificate.as_bytes(), key.as_bytes(), CA_NAME)?;
     let roots = RootSet::fixed(certificates_from_pem(ca.certificate().pem().as_bytes(), CA_NAME)?)?;
     let tls = ReloadingTls::from_parts(Some(identity), RootSet::new(), roots);
     let security = Security::tls(&tls, ClientAuth::Required);
     let server = GrpcServer::bind(&format!("{LOOPBACK}:0"), launcher.grpc, security, None).await?;
 
-    let address = server.local_addr().to_string();
+    let address = format!("{HOST}:{}", server.local_addr().port());
     let routes = Routes::new(ChaincodeSupport::of(shared).into_server());
     let stop = shared.shutdown.clone().cancelled_owned();
     tokio::spawn(async move {
