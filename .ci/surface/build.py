@@ -81,9 +81,7 @@ class Build:
     def search_paths(self) -> list[str]:
         """The options that find the dependencies' dependencies: each has its own directory."""
         directories = {
-            Path(file).parent
-            for message in self._libraries()
-            for file in message["filenames"]
+            Path(file).parent for message in self._libraries() for file in message["filenames"]
         }
         return [f"-Ldependency={directory}" for directory in sorted(directories)]
 

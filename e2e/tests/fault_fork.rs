@@ -43,6 +43,11 @@ async fn reaches(network: &LocalNetwork, name: &str, height: u64) {
     eventually(&format!("{name} has {height} blocks"), has).await;
 }
 
+async fn peers_reach(network: &LocalNetwork, height: u64) {
+    let have = async || network.settled().await.unwrap().0 == height;
+    eventually(&format!("the peers have {height} blocks"), have).await;
+}
+
 fn transaction(network: &LocalNetwork) -> Envelope {
     let envelope = EnvelopeSpec {
         header_type: HeaderType::EndorserTransaction,
@@ -138,7 +143,7 @@ async fn an_old_copy_of_the_orderer_orders_nothing_until_it_has_the_blocks_of_it
     copy(&data, &old_copy);
     network.up().await.unwrap();
     let height = order(&network, "orderer0").await;
-    network.settled().await.unwrap();
+    peers_reach(&network, height).await;
 
     network.kill("orderer0").await.unwrap();
     std::fs::remove_dir_all(&data).unwrap();
@@ -154,7 +159,7 @@ async fn an_old_copy_of_the_orderer_orders_nothing_until_it_has_the_blocks_of_it
 
     network.up().await.unwrap();
     assert_eq!(order(&network, "orderer0").await, height + 1);
-    assert_eq!(network.settled().await.unwrap().0, height + 1);
+    peers_reach(&network, height + 1).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

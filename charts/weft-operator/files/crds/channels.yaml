@@ -517,6 +517,9 @@ spec:
                     description: Whether the channel has ever had another owner.
                     type: boolean
                 type: object
+              refused:
+                description: Whether the other owners' orderers refuse this one, as before its admission or after its removal.
+                type: boolean
               stakes:
                 additionalProperties:
                   format: int64

@@ -1423,6 +1423,14 @@ spec:
                 minimum: 0.0
                 nullable: true
                 type: integer
+              revokedUsers:
+                additionalProperties:
+                  type: string
+                default: {}
+                description: |-
+                  The users of `spec.users` who were revoked and get no certificate, each with the serial number
+                  that allows a new key as its `replaces`.
+                type: object
               selector:
                 description: Labels of these pods, as a selector.
                 nullable: true
