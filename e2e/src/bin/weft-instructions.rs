@@ -55,12 +55,12 @@ fn main() -> Result<()> {
     };
     let proposals: Vec<_> = (0..BLOCKS * TRANSACTIONS).map(propose).collect::<Result<_, _>>()?;
     let mut envelopes = Vec::new();
-    for payload in counted(|| endorse(&world, &proposals))? {
+    for payload in count(|| endorse(&world, &proposals))? {
         envelopes
             .push(msgprocessor::encode(&Envelope { signature: client.sign(&payload)?, payload }));
     }
-    let blocks = counted(|| order(&world, &envelopes))?;
-    counted(|| commit(&world, blocks))?;
+    let blocks = count(|| order(&world, &envelopes))?;
+    count(|| commit(&world, blocks))?;
     let mut simulated = Vec::new();
     for proposal in &proposals {
         let tx_id = proposal.tx_id.to_string();
@@ -68,13 +68,20 @@ fn main() -> Result<()> {
         simulator.put_state(CHAINCODE, &tx_id, "value".into())?;
         simulated.push((tx_id, TxRwSet::from_proto(simulator.finish().public)?));
     }
-    counted(|| schedule(&simulated))
+    count(|| schedule(&simulated))
 }
 
-/// Callgrind counts within this function, and writes a sum at each return from it.
+fn count<T>(stage: impl FnOnce() -> Result<T>) -> Result<T> {
+    let mut outcome = Err(anyhow::anyhow!("the stage did not run"));
+    counted(Box::new(|| outcome = stage()));
+    outcome
+}
+
+/// Callgrind counts within this function, and writes a sum at each return from it. It finds the
+/// function by name, so this cannot be generic.
 #[inline(never)]
-fn counted<T>(stage: impl FnOnce() -> T) -> T {
-    stage()
+fn counted(stage: Box<dyn FnOnce() + '_>) {
+    stage();
 }
 
 fn endorse(world: &World, proposals: &[BuiltSignedProposal]) -> Result<Vec<Bytes>> {

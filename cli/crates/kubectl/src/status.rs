@@ -3,6 +3,7 @@
 
 mod cas;
 mod sharing;
+mod text;
 mod view;
 
 use weft_cli::args::StatusArgs;
@@ -25,14 +26,14 @@ pub(crate) async fn status(
         views.extend(gather(&context, args.network.as_deref()).await?);
     }
     let text = output.structured(&views)?;
-    let printed = put(&text.unwrap_or_else(|| view::render(&views, times::seconds(now()))));
+    let printed = put(&text.unwrap_or_else(|| text::render(&views, times::seconds(now()))));
     views.into_iter().find_map(|view| view.stopped).map_or(printed, |verdict| Err(verdict.into()))
 }
 
 /// The status of a namespace as text.
 pub(super) fn text(objects: &Objects, pods: &[k8s_openapi::api::core::v1::Pod]) -> String {
     let now = times::seconds(now());
-    view::render(&view::networks(objects, pods, now), now)
+    text::render(&view::networks(objects, pods, now), now)
 }
 
 async fn contexts(context: Context, all: bool) -> Result<Vec<Context>, ClusterError> {

@@ -2,6 +2,7 @@
 
 use super::super::super::objects::tests::objects;
 use super::super::super::pods::tests::{pod, ready};
+use super::super::text::render;
 use super::*;
 
 fn pods() -> Vec<Pod> {
