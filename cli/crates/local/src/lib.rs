@@ -42,6 +42,7 @@ mod wait;
 
 pub use channels::agreement::find_forks;
 pub use contracts::environment::text as environment_text;
+pub use error::state::StateError;
 pub use error::{LocalError, Unready};
 pub use manifest::{
     CollectionsError, DEFAULT_MANIFEST, LocalManifest, SCHEMA_FILE, check_links, check_objects,
