@@ -206,7 +206,7 @@ impl Image {
         let names: BTreeSet<&str> =
             elves.keys().filter_map(|path| path.rsplit('/').next()).collect();
         let is_there = |name: &str| match name.strip_prefix('/') {
-            Some(path) => elves.contains_key(path),
+            Some(path) => elves.contains_key(path.trim_start_matches('/')),
             None => names.contains(name),
         };
         for (path, elf) in &elves {

@@ -81,6 +81,23 @@ pub fn owner(file: &Path) -> anyhow::Result<Package> {
     installed(&name)
 }
 
+/// The file that the package of a shared library shipped. `ldconfig` points a library's link at the
+/// newest file of that name, which another compiler may have put there.
+///
+/// # Errors
+///
+/// When no package owns the library, or the package has no file for it.
+pub fn shipped(library: &Path) -> anyhow::Result<PathBuf> {
+    let package = owner(library)?.name;
+    let mut files = files(&package)?;
+    files.retain(|file| file.is_file() && !file.is_symlink());
+    let linked = library.canonicalize()?;
+    let name = |file: &Path| file.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    let same = files.iter().find(|file| file.canonicalize().is_ok_and(|file| file == linked));
+    let file = same.or_else(|| files.iter().find(|file| name(file).starts_with(&name(library))));
+    file.cloned().with_context(|| format!("package {package} lacks {}", library.display()))
+}
+
 /// The files and directories of an installed package, sorted.
 ///
 /// # Errors

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, bail};
 
+use crate::debian;
 use crate::elf::{self, Elf};
 
 /// A file to copy into an image.
@@ -40,9 +42,7 @@ pub fn of(programs: &[PathBuf]) -> anyhow::Result<Vec<Library>> {
         let loader = elf
             .interpreter
             .with_context(|| format!("{} names no dynamic loader", program.display()))?;
-        for (name, file) in list(Path::new(&loader), program)? {
-            found.insert(name, file);
-        }
+        found.extend(shipped(Path::new(&loader), program)?);
         loaders.insert(loader.clone(), PathBuf::from(loader));
     }
     let folder = found
@@ -80,14 +80,24 @@ fn read(program: &Path) -> anyhow::Result<Elf> {
     elf::parse(&bytes).with_context(|| format!("failed to read {}", program.display()))
 }
 
-/// Names and files of everything that the loader would load for `program` (`ld.so --list`).
-///
-/// Without its cache the loader takes the distribution's libraries, also where another compiler has
-/// registered its own.
-fn list(loader: &Path, program: &Path) -> anyhow::Result<Vec<(String, PathBuf)>> {
+/// The libraries of `program` as the distribution shipped them. The loader confirms that they suffice.
+fn shipped(loader: &Path, program: &Path) -> anyhow::Result<Vec<(String, PathBuf)>> {
+    let links = tempfile::tempdir()?;
+    let mut libraries = list(loader, program, links.path())?;
+    for (name, file) in libraries.iter_mut().filter(|(name, _)| !name.starts_with('/')) {
+        *file = debian::shipped(file)?;
+        symlink(file, links.path().join(name))?;
+    }
+    list(loader, program, links.path())?;
+    Ok(libraries)
+}
+
+/// Names and files of everything that the loader would load for `program` (`ld.so --list`), from
+/// `first` or from the system's directories. Its cache may name another compiler's libraries.
+fn list(loader: &Path, program: &Path, first: &Path) -> anyhow::Result<Vec<(String, PathBuf)>> {
     let output = Command::new(loader)
-        .args(["--inhibit-cache", "--list"])
-        .arg(program)
+        .args(["--inhibit-cache", "--list", "--library-path"])
+        .args([first, program])
         // A developer's preloaded libraries are not part of the program.
         .env_remove("LD_PRELOAD")
         .env_remove("LD_LIBRARY_PATH")
