@@ -68,6 +68,11 @@ impl Endpoints {
         self.list.iter().any(|entry| entry.endpoint == *endpoint)
     }
 
+    /// Whether an address is in the configuration, with any CAs.
+    pub(crate) fn lists(&self, address: &str) -> bool {
+        self.list.iter().any(|entry| entry.endpoint.address == address)
+    }
+
     /// All endpoints but the one at this address.
     pub(crate) fn others(&self, than: &str) -> Vec<ServerEndpoint> {
         let others = self.list.iter().filter(|entry| entry.endpoint.address != than);

@@ -84,7 +84,7 @@ enum Leave {
     Broken(#[source] tokio::task::JoinError),
     #[error("the orderer has sent nothing for {} ms and {ahead} is ahead", stalled.as_millis())]
     Stalled { stalled: Duration, ahead: String },
-    #[error("the orderer is no longer in the channel's configuration")]
+    #[error("the orderer has other CAs in the channel's configuration")]
     Removed,
     /// No failure: the channel follows another peer now, or none, or has further or better orderers.
     #[error("the source of blocks has changed")]
@@ -294,9 +294,16 @@ impl BlockReceiver {
             if let Err(leave) = self.take(block, endpoint).await {
                 return leave;
             }
-            if let Some(better) = self.better_than(endpoint, bytes) {
+            // A removed orderer is kept until another one serves. In an old part of the chain, the
+            // others may be gone by now, and a later config may name this one again.
+            let others = match self.endpoints.contains(endpoint) {
+                true => Vec::from_iter(self.better_than(endpoint, bytes)),
+                false if candidates.is_empty() => self.endpoints.others(&endpoint.address),
+                false => Vec::new(),
+            };
+            for other in others {
                 let source = Arc::clone(&self.source);
-                candidates.open(source, self.channel.id().clone(), better, number);
+                candidates.open(source, self.channel.id().clone(), other, number);
             }
         }
     }
@@ -365,7 +372,7 @@ impl BlockReceiver {
         self.note_progress(&endpoint.address);
         if changed && !self.follows_peer {
             self.endpoints.update(self.source.endpoints(self.progress.bundle()));
-            if !self.endpoints.contains(endpoint) {
+            if !self.endpoints.contains(endpoint) && self.endpoints.lists(&endpoint.address) {
                 return Err(Leave::Removed);
             }
         }

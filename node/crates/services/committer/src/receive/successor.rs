@@ -62,6 +62,11 @@ impl Candidates {
         self.0.spawn(async move { timeout(TIMEOUT, opening).await.ok()? });
     }
 
+    /// Whether no attempt is under way.
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Resolves when an endpoint has sent its first block. Can be dropped and called again.
     pub(super) async fn serving(&mut self) -> Successor {
         while let Some(attempt) = self.0.join_next().await {

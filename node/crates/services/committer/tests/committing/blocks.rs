@@ -274,6 +274,19 @@ async fn a_configuration_takes_effect_and_changes_the_orderer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_old_configuration_whose_orderers_are_gone_is_passed() {
+    let mut world = World::new(1).await;
+    let gone = weft_config::Endpoint::new("127.0.0.1", 9);
+    let block =
+        world.configure(|config| edit::set_endpoints(config, "OrdererMSP", &[gone]).unwrap());
+    world.send(&block);
+    world.order_many(2);
+    let (channels, channel) = world.joined().await;
+    reaches(&channel, 4).await;
+    channels.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_unauthorized_configuration_is_refused() {
     let mut world = World::new(1).await;
     let (channels, channel) = world.joined().await;
