@@ -16,7 +16,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// The time for one transaction while the verdict says that none commits.
 const ATTEMPT: Duration = Duration::from_secs(1);
 /// The time for a recovery, and the longest pause between two turns.
-const RECOVERY: Duration = Duration::from_secs(120);
+const RECOVERY: Duration = Duration::from_secs(240);
 const PAUSE: Duration = Duration::from_secs(10);
 
 /// Properties 1 and 2: a company's verdict and its transactions agree within [`PATIENCE`].
@@ -70,7 +70,7 @@ fn is_true(net: &Net, peer: Id, cause: &Finding) -> bool {
             holds(name, &|id| !votes(id) || is_apart(id) || is_behind(id))
         }),
         Finding::NoLeader => everybody.any(|id| net.standing(id).is_some_and(|it| !it.has_leader)),
-        Finding::Withheld { .. } => is_behind(peer),
+        Finding::Withheld { .. } => everybody.any(|id| net.withholds(id, peer)),
         _ => false,
     }
 }
@@ -87,6 +87,10 @@ pub(crate) async fn recovers(all: &mut Consortium) -> Result<(), Violation> {
         let Some(obstacle) = obstacle(all).await else { return Ok(()) };
         if Instant::now() >= deadline {
             return Err(Violation::NoRecovery(obstacle));
+        }
+        if pause == PAUSE {
+            // Only a transaction makes a BFT channel replace a leader that orders nothing.
+            all.commits(0, ATTEMPT).await;
         }
         sleep(pause).await;
         pause = PAUSE.min(pause * 3 / 2);

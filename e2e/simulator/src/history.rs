@@ -42,7 +42,7 @@ pub(crate) enum Event {
     ReplaceKeys(Id),
     Admit,
     Remove(usize),
-    /// Snapshots are taken of all volumes.
+    /// Snapshots are taken of all volumes that have the channel.
     Snapshot,
     /// These nodes restart on their last snapshots.
     TurnBack(Vec<Id>),
@@ -144,8 +144,8 @@ impl<'a> History<'a> {
             Event::Remove(index) => all.remove(index),
             Event::Snapshot => {
                 let net = all.net.now();
-                let taken = (0..net.machines.len()).map(|id| (id, net.snapshot_of_volume(id)));
-                self.snapshots = taken.collect();
+                let joined = (0..net.machines.len()).filter(|id| net.has_channel(*id));
+                self.snapshots = joined.map(|id| (id, net.snapshot_of_volume(id))).collect();
             }
             Event::TurnBack(nodes) => {
                 nodes.iter().for_each(|id| all.net.now().set_up(*id, false));

@@ -117,6 +117,20 @@ fn orderers_of_a_bft_channel_come_and_lose_their_volumes() {
 }
 
 #[test]
+fn a_copy_from_when_an_orderer_was_alone_returns_under_a_new_id() {
+    let events = [Event::Scale(3), Event::Recover, Event::TurnBack(vec![ORDERERS[0]])];
+    script(ALONE, Flaw::default(), &events).unwrap_or_else(|failure| panic!("{failure}"));
+}
+
+#[test]
+fn a_copy_from_before_a_bft_orderers_new_id_gets_another() {
+    let one = ORDERERS[1];
+    let events = [Event::LoseVolume(one), Event::Recover, Event::TurnBack(vec![one])];
+    let shape = Shape { kind: Kind::Bft, orderers: 4, ..ALONE };
+    script(shape, Flaw::default(), &events).unwrap_or_else(|failure| panic!("{failure}"));
+}
+
+#[test]
 fn a_silent_node_must_not_pass_for_a_running_one() {
     let flaw = Flaw { overlooks_silence: true, ..Flaw::default() };
     let violation = found(ALONE, flaw, &[Event::Kill(PEER)]);

@@ -235,9 +235,9 @@ impl Node for Callee {
     }
 
     async fn role_and_term(&self, _: &ChannelId) -> Answer<(u64, u64)> {
-        let standing = self.call(|net, id| net.standing(id)).await?;
-        let standing = standing.ok_or_else(|| self.rejection(404, "no such channel"))?;
-        Ok((standing.role as u64, standing.term))
+        let own = self.call(|net, id| net.engine_standing(id)).await?;
+        let own = own.ok_or_else(|| self.rejection(404, "no such channel"))?;
+        Ok((own.role as u64, own.term))
     }
 
     async fn command(&self, _: &ChannelId, command: Command<'_>) -> Answer<()> {

@@ -52,25 +52,28 @@ impl Net {
 
     /// Has a peer commit the blocks that it can get.
     pub(super) fn receive(&mut self, id: Id) {
-        while let Some(block) = self.next_block(id) {
+        // A stream goes on past a config that removes its orderer.
+        let mut streaming = None;
+        while let Some((orderer, block)) = self.next_block(id, streaming) {
+            streaming = Some(orderer);
             self.commit(id, block);
         }
     }
 
-    fn next_block(&self, id: Id) -> Option<Block> {
+    fn next_block(&self, id: Id, streaming: Option<Id>) -> Option<(Id, Block)> {
         let peer = self.peer(id)?;
         let has_more = |orderer: Id| {
             self.running(orderer).is_some_and(|running| running.store.height() > peer.height())
                 && self.reaches(id, orderer)
         };
         (0..self.machines.len()).find(|orderer| has_more(*orderer))?;
-        let follows = |block: &Block| {
+        let follows = |(_, block): &(Id, Block)| {
             let link = block.header.as_ref().map(|header| &header.previous_hash);
             link == Some(&peer.info().current_block_hash)
                 && verify(&peer.bundle, block, ValidAt::Issuance).is_ok()
         };
-        let offered = self.sources(id).into_iter();
-        offered.filter_map(|orderer| self.block(orderer, peer.height())).find(follows)
+        let offered = self.sources(id).into_iter().chain(streaming);
+        offered.filter_map(|from| Some((from, self.block(from, peer.height())?))).find(follows)
     }
 
     fn commit(&mut self, id: Id, block: Block) {

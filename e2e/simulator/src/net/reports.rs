@@ -65,6 +65,12 @@ impl Net {
         self.sighting_by(id, address, |other| self.standing(other))
     }
 
+    /// Whether this is an orderer that answers a peer, and does not serve it the channel.
+    pub(crate) fn withholds(&self, id: Id, peer: Id) -> bool {
+        let address = self.machines[id].node.endpoint.to_string();
+        self.host(id).is_some() && self.sighting(peer, &address) == Sighting::Withholds
+    }
+
     fn sighting_by(&self, id: Id, address: &str, of: impl Fn(Id) -> Option<Standing>) -> Sighting {
         let Some(other) = self.at(address).filter(|other| self.reaches(id, *other)) else {
             return Sighting::Silent {
@@ -89,15 +95,21 @@ impl Net {
         self.standing_by(id, &self.others(id, |other| self.standing_by(other, &BTreeMap::new())))
     }
 
-    fn standing_by(&self, id: Id, sightings: &BTreeMap<String, Sighting>) -> Option<Standing> {
+    /// An orderer's height, and its engine's role and term, whatever keeps it from ordering.
+    pub(super) fn engine_standing(&self, id: Id) -> Option<Standing> {
         let running = self.running(id)?;
         let view = running.core.view();
-        let own = Standing {
+        Some(Standing {
             height: running.store.height(),
             role: view.engine.map(|engine| standing::role(engine.role)).unwrap_or_default(),
             term: view.status.term,
             ..Standing::default()
-        };
+        })
+    }
+
+    fn standing_by(&self, id: Id, sightings: &BTreeMap<String, Sighting>) -> Option<Standing> {
+        let running = self.running(id)?;
+        let (view, own) = (running.core.view(), self.engine_standing(id)?);
         let address_of = |node| Some(running.view.node(node)?.endpoint.to_string());
         Some(standing::of(own, &view.status, address_of, sightings))
     }

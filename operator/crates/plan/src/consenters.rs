@@ -4,7 +4,8 @@
 //!
 //! 1. A consenter whose orderer has lost the channel's ledger is removed. Under its id it may
 //!    have voted and acknowledged entries that it has lost, so it returns under a new id: as a
-//!    follower that catches up, then by rule 3.
+//!    follower that catches up, then by rule 3. So does one that has lost only its log, unless
+//!    quorums are majorities: only there does its quarantine end.
 //! 2. A consenter whose certificates are not those in the config gets the new ones.
 //! 3. A wanted orderer that is not a consenter is added once it has caught up. One that was a
 //!    consenter before must have noticed its removal: until then it follows nobody.
@@ -22,7 +23,7 @@ use weft_config::Endpoint;
 use weft_model::Quorum;
 use weft_model::channel_config::Edit;
 
-use crate::facts::OrdererChannel;
+use crate::facts::{OrdererChannel, Role};
 use crate::{Refused, Waiting};
 
 /// What is known of an orderer's ledger of the channel.
@@ -91,7 +92,7 @@ struct Cluster<'a> {
 /// any node.
 pub fn decide(orderers: &[Standing], quorum: Quorum, height: u64) -> Step {
     let cluster = Cluster::new(orderers, quorum, height);
-    let lost = orderers.iter().find(|one| one.listed && one.wanted && one.has_lost(height));
+    let lost = orderers.iter().find(|one| one.wanted && cluster.needs_new_id(one));
     if let Some(lost) = lost {
         return cluster.remove_lost(lost);
     }
@@ -137,6 +138,11 @@ impl Standing {
     /// lost, and a foreign one proves nothing about votes.
     fn has_lost(&self, height: u64) -> bool {
         self.chain == Chain::Missing && height > 1
+    }
+
+    /// Whether it has lost its log, and so may not vote.
+    pub(super) fn is_quarantined(&self) -> bool {
+        matches!(&self.chain, Chain::Has(chain) if chain.role == Some(Role::Quarantined))
     }
 
     /// Its ledger height; `None` when it does not answer, or does not have this channel.
@@ -210,12 +216,19 @@ impl<'a> Cluster<'a> {
         Self { all, quorum, height, members, alive }
     }
 
+    /// Whether a consenter can never vote again under its id.
+    fn needs_new_id(&self, one: &Standing) -> bool {
+        let is_mute = self.quorum != Quorum::Majority && one.is_quarantined();
+        one.listed && (one.has_lost(self.height) || is_mute)
+    }
+
     fn remove_lost(&self, lost: &Standing) -> Step {
         let name = &lost.name;
-        let gone = self.all.iter().filter(|one| one.listed && one.has_lost(self.height)).count();
+        let what = if lost.is_quarantined() { "log" } else { "ledger" };
+        let gone = self.all.iter().filter(|one| self.needs_new_id(one)).count();
         if self.members - gone < self.quorum.of(self.members) {
             let message = format!(
-                "{gone} of {} orderers have lost the channel's ledger; the others cannot agree on \
+                "{gone} of {} orderers have lost the channel's {what}; the others cannot agree on \
                  anything without them",
                 self.members
             );
@@ -225,11 +238,11 @@ impl<'a> Cluster<'a> {
             return Step::Wait(wait);
         }
         if self.alive < self.quorum.least_running(self.members - 1) {
-            let message = format!("{name} has lost its ledger and must be removed");
+            let message = format!("{name} has lost its {what} and must be removed");
             return Step::Refuse(self.at_risk(&message, self.alive, self.members - 1));
         }
         let why = format!(
-            "Removed {name} from the consenters: it has lost its ledger, and will return as a \
+            "Removed {name} from the consenters: it has lost its {what}, and will return as a \
              new one"
         );
         Step::Change { edit: Edit::RemoveConsenter(lost.endpoint.clone()), why }

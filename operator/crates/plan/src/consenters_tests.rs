@@ -72,6 +72,13 @@ fn nothing_is_done_where_all_is_as_wanted() {
 }
 
 #[test]
+fn a_quarantine_that_never_ends_is_ended_by_a_new_id() {
+    check("a:wlL b:wl c:wl d:wlq", "done");
+    check_with(Quorum::Byzantine, "a:wlL b:wl c:wl d:wlq", "remove d");
+    check_with(Quorum::Byzantine, "a:wlL b:wl c:wl? d:wlq", "wait NoQuorum");
+}
+
+#[test]
 fn an_orderer_is_added_once_it_has_caught_up() {
     check("a:wlL b:wl c:wl d:wf", "add d");
     check("a:wlL b:wl c:wl d:wfb", "wait CatchingUp");

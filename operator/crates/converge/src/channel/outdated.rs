@@ -128,7 +128,7 @@ impl Ledgers<'_> {
     /// that no longer grow.
     async fn restart(&self, orderers: &[&NodeRef]) -> Result<String, Hindrance> {
         match self.survey(&self.holders(orderers).await?).await {
-            Ok(_) | Err(Hindrance::Obstacle(Obstacle::Led { .. })) => {}
+            Ok(_) | Err(Hindrance::Obstacle(Obstacle::Led { are_lagging: false, .. })) => {}
             Err(hindrance) => return Err(hindrance),
         }
         for node in orderers {

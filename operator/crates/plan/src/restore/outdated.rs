@@ -2,14 +2,17 @@
 //!
 //! Such orderers say so themselves, because a peer has shown them a later block. If the other consenters
 //! are a quorum, they get the blocks from those. Otherwise the owner's consenters begin again as after a
-//! restore, and [`decide`](super::decide) says how.
+//! restore, and [`decide`](super::decide) says how. They also do if some have lost their logs, and the rest
+//! are too few to end that quarantine.
 
 use weft_config::Bundle;
+use weft_model::Quorum;
 use weft_model::channel_config::seats;
 
 use super::restart::has_quorum;
 use crate::Waiting;
 use crate::consenters::{Chain, Standing};
+use crate::consortium::seating::quorum_of;
 use crate::facts::{Doubt, OrdererChannel};
 
 /// The reason of a channel whose orderers lack blocks that peers have.
@@ -22,7 +25,7 @@ pub enum Renewal {
     Needless,
     /// More has to be known.
     Wait(Waiting),
-    /// The channel goes on without these suspended orderers. They return under new ids.
+    /// The channel goes on without these orderers, which cannot catch up. They return under new ids.
     Leave(Vec<String>),
     /// These begin again with the later blocks. The one with most blocks comes first.
     Restart(Vec<String>),
@@ -44,7 +47,7 @@ pub fn renewal(
     let suspended = with(Doubt::Suspended);
     let wait =
         |why: String| Renewal::Wait(Waiting::new(OUTDATED, format!("{SITUATION}, and {why}")));
-    if suspended.is_empty() && with(Doubt::Outdated).is_empty() {
+    if suspended.is_empty() && with(Doubt::Outdated).is_empty() && !are_stranded(bundle, &own) {
         let are_shorter = orderers.iter().filter_map(chain).all(|chain| chain.height < at_peers);
         return match with(Doubt::Asking).first().filter(|_| are_shorter) {
             Some(name) => Renewal::Wait(Waiting::new(
@@ -59,7 +62,14 @@ pub fn renewal(
     }
     let known = own.iter().filter_map(|one| Some(chain(one)?.height)).fold(at_peers, u64::max);
     if goes_on(bundle, orderers, known) {
-        return if suspended.is_empty() { Renewal::Needless } else { Renewal::Leave(suspended) };
+        // One that leads by an old config takes no blocks from the present leader.
+        let leads_apart = |one: &&&Standing| {
+            chain(one).is_some_and(|it| it.is_leader && it.doubt == Some(Doubt::Outdated))
+                && quorum_of(bundle) == Quorum::Majority
+        };
+        let mut leaving = suspended;
+        leaving.extend(own.iter().filter(leads_apart).map(|one| one.name.clone()));
+        return if leaving.is_empty() { Renewal::Needless } else { Renewal::Leave(leaving) };
     }
     if let Some(silent) = own.iter().find(|one| one.chain == Chain::Unknown) {
         return wait(format!("{} does not answer", silent.name));
@@ -81,6 +91,14 @@ fn chain(orderer: &Standing) -> Option<&OrdererChannel> {
         Chain::Has(chain) => Some(chain),
         Chain::Unknown | Chain::Missing | Chain::Foreign(_) => None,
     }
+}
+
+/// Whether the quarantine of some of these orderers cannot end, even if all other consenters run.
+fn are_stranded(bundle: &Bundle, own: &[&Standing]) -> bool {
+    let consenters = seats::consenters(bundle);
+    let mut voters = Vec::from_iter(&consenters);
+    voters.retain(|it| !own.iter().any(|one| one.endpoint == it.endpoint && one.is_quarantined()));
+    voters.len() < consenters.len() && !has_quorum(bundle, &consenters, &voters)
 }
 
 /// Whether the consenters without a doubt are a quorum, and one of them has all `known` blocks.

@@ -161,6 +161,8 @@ pub enum Obstacle {
         channel: ChannelId,
         /// A survivor.
         orderer: Source,
+        /// Whether no survivor has the newest block, which would be the next obstacle.
+        are_lagging: bool,
     },
     /// No survivor has the newest block, so the next leader could replace it.
     #[error(
@@ -364,7 +366,8 @@ impl Findings {
             return Ok(());
         }
         if let Some((_, orderer)) = survivors.iter().find(|(_, source)| self.led.contains(source)) {
-            return Err(Obstacle::Led { channel, orderer: orderer.clone() });
+            let are_lagging = survivors.iter().all(|(has, _)| *has < height);
+            return Err(Obstacle::Led { channel, orderer: orderer.clone(), are_lagging });
         }
         match survivors.last().cloned() {
             Some((has, orderer)) if has < height => {

@@ -182,7 +182,8 @@ fn a_log_is_continued_only_with_the_newest_block_and_without_a_leader() {
 
     let mut scene = Scene::raft(1, 1);
     scene.findings.led = scene.findings.heights.keys().cloned().collect();
-    assert!(matches!(scene.decide(), Err(Obstacle::Led { .. })));
+    assert!(matches!(scene.decide(), Err(Obstacle::Led { are_lagging: false, .. })));
+    assert!(matches!(lagging(scene).decide(), Err(Obstacle::Led { are_lagging: true, .. })));
 }
 
 #[test]

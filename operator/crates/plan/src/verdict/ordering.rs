@@ -245,8 +245,9 @@ fn precedence(cause: &Finding) -> u8 {
     match cause {
         Finding::NoQuorum { .. } => 0,
         Finding::NoLeader => 1,
-        Finding::Withheld { .. } => 3,
-        Finding::CutOff { .. } => 4,
+        Finding::CutOff { .. } => 3,
+        // An orderer whose channel has failed withholds it too.
+        Finding::Withheld { .. } => 4,
         Finding::NoVote { .. } => 5,
         // The fault of an orderer of this owner.
         _ => 2,

@@ -219,6 +219,10 @@ fn a_peer_that_is_cut_off_or_removed_commits_nothing_although_the_orderers_order
     );
     let withheld = Finding::Withheld { node: "peer0".to_owned() };
     assert_eq!(all(Sighting::Withholds).at_member().commits, Commits::No(withheld));
+    assert_eq!(
+        all(silent()).sees(1, Sighting::Withholds).verdict().commits,
+        all(silent()).verdict().commits
+    );
     // One is enough with Raft, and with BFT a quorum is needed.
     assert_eq!(word(&Scene::raft(&[0, 1, 2]).sees(0, silent()).sees(1, silent()).verdict()), "yes");
     let half = Scene::bft(&[0, 1, 2, 3]).sees(2, silent()).sees(3, silent());
