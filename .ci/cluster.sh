@@ -29,7 +29,8 @@ provide_cluster() {
     elif [ -x "$cluster" ]; then
         # A cluster that runs already belongs to somebody: it is used and left running.
         "$cluster" status >/dev/null 2>&1 || trap '"$ci_tools/cluster/cluster" down' EXIT
-        KUBECONFIG=$("$cluster" up | tail -n 1) || return
+        # Its CA lacks an extension that Python requires from 3.13 on, so it runs on the system's.
+        KUBECONFIG=$(PATH=/usr/bin:$PATH "$cluster" up | tail -n 1) || return
         export KUBECONFIG LOAD_IMAGES="$cluster load"
     else
         command -v kind >/dev/null
