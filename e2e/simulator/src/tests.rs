@@ -118,8 +118,11 @@ fn orderers_of_a_bft_channel_come_and_lose_their_volumes() {
 
 #[test]
 fn a_copy_from_when_an_orderer_was_alone_returns_under_a_new_id() {
-    let events = [Event::Scale(3), Event::Recover, Event::TurnBack(vec![ORDERERS[0]])];
-    script(ALONE, Flaw::default(), &events).unwrap_or_else(|failure| panic!("{failure}"));
+    for (kind, count) in [(Kind::Raft, 3), (Kind::Stake, 4)] {
+        let events = [Event::Scale(count), Event::Recover, Event::TurnBack(vec![ORDERERS[0]])];
+        let outcome = script(Shape { kind, ..ALONE }, Flaw::default(), &events);
+        outcome.unwrap_or_else(|failure| panic!("{failure}"));
+    }
 }
 
 #[test]

@@ -6,13 +6,11 @@
 //! are too few to end that quarantine.
 
 use weft_config::Bundle;
-use weft_model::Quorum;
 use weft_model::channel_config::seats;
 
 use super::restart::has_quorum;
 use crate::Waiting;
 use crate::consenters::{Chain, Standing};
-use crate::consortium::seating::quorum_of;
 use crate::facts::{Doubt, OrdererChannel};
 
 /// The reason of a channel whose orderers lack blocks that peers have.
@@ -62,11 +60,12 @@ pub fn renewal(
     }
     let known = own.iter().filter_map(|one| Some(chain(one)?.height)).fold(at_peers, u64::max);
     if goes_on(bundle, orderers, known) {
-        // One that leads by an old config takes no blocks from the present leader.
-        let leads_apart = |one: &&&Standing| {
-            chain(one).is_some_and(|it| it.is_leader && it.doubt == Some(Doubt::Outdated))
-                && quorum_of(bundle) == Quorum::Majority
+        // One that leads by an old config takes no blocks from the present leader. A true leader
+        // may lack one block, if it stopped before it wrote what it had proposed.
+        let is_apart = |it: &OrdererChannel| {
+            it.is_leader && it.doubt == Some(Doubt::Outdated) && it.height.saturating_add(1) < known
         };
+        let leads_apart = |one: &&&Standing| chain(one).is_some_and(is_apart);
         let mut leaving = suspended;
         leaving.extend(own.iter().filter(leads_apart).map(|one| one.name.clone()));
         return if leaving.is_empty() { Renewal::Needless } else { Renewal::Leave(leaving) };
