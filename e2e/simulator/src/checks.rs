@@ -60,7 +60,9 @@ fn is_true(net: &Net, peer: Id, cause: &Finding) -> bool {
             Fault::Failed { .. } => net.failure(id).is_some(),
             Fault::Ahead { height } => *height < net.height(id),
             Fault::Outdated => is_behind(id) || !votes(id),
-            Fault::Excluded => is_behind(id),
+            Fault::Excluded => {
+                is_behind(id) || (0..net.machines.len()).any(|other| net.withholds(other, id))
+            }
             _ => false,
         }),
         Finding::CutOff { orderer, .. } => holds(orderer, &|id| !net.reaches(peer, id)),

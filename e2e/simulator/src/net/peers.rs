@@ -36,18 +36,27 @@ impl Net {
         true
     }
 
-    /// The orderers of a peer's config that it reaches, and that have a leader.
-    fn orderers_of(&self, id: Id) -> Vec<Id> {
+    /// The orderers of a peer's config that it reaches.
+    fn reached(&self, id: Id) -> impl Iterator<Item = Id> {
         let listed = self.bundle(id).into_iter().flat_map(|bundle| bundle.orderer_endpoints());
         let listed = listed.filter_map(|(_, endpoint)| self.at(&endpoint.to_string()));
-        listed.filter(|orderer| self.reaches(id, *orderer) && self.is_available(*orderer)).collect()
+        listed.filter(move |orderer| self.reaches(id, *orderer))
     }
 
-    /// The orderers that would send blocks to a peer.
+    /// The ones that have a leader.
+    fn orderers_of(&self, id: Id) -> Vec<Id> {
+        self.reached(id).filter(|orderer| self.is_available(*orderer)).collect()
+    }
+
+    /// The orderers that would send blocks to a peer. With BFT, one without a leader is the last resort.
     pub(super) fn sources(&self, id: Id) -> Vec<Id> {
-        let mut sources = self.orderers_of(id);
-        sources.retain(|orderer| self.serves(*orderer, self.machines[id].node.msp_id.as_str()));
-        sources
+        let serves = |orderer: &Id| self.serves(*orderer, self.machines[id].node.msp_id.as_str());
+        let led = Vec::from_iter(self.orderers_of(id).into_iter().filter(serves));
+        let orderer = self.bundle(id).and_then(|bundle| bundle.orderer());
+        match led.is_empty() && orderer.is_some_and(|it| it.consensus.bft().is_some()) {
+            true => self.reached(id).filter(serves).collect(),
+            false => led,
+        }
     }
 
     /// Has a peer commit the blocks that it can get.

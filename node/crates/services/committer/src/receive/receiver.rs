@@ -13,9 +13,10 @@ use weft_base::memory::PROCESS;
 use weft_base::shares::{Share, Shares};
 use weft_base::{Backoff, report};
 use weft_protos::common::Block;
+use weft_protos::orderer::seek_info::SeekErrorResponse;
 use weft_rpc::connect::Inflow;
-use weft_types::ChannelId;
 use weft_types::seek::{Position, Seek};
+use weft_types::{BlockNumber, ChannelId};
 use weft_validation::{BlockRefused, ConfigVerdict, Progress, VerifiedBlock};
 
 use super::endpoints::{Endpoints, Next, Severity};
@@ -85,7 +86,7 @@ enum Leave {
     #[error("the orderer has sent nothing for {} ms and {ahead} is ahead", stalled.as_millis())]
     Stalled { stalled: Duration, ahead: String },
     #[error("the orderer has other CAs in the channel's configuration")]
-    Removed,
+    OtherCas,
     /// No failure: the channel follows another peer now, or none, or has further or better orderers.
     #[error("the source of blocks has changed")]
     Rerouted,
@@ -110,7 +111,7 @@ impl Leave {
             Self::Refused(_) => "refused_block",
             Self::Broken(_) => "internal",
             Self::Stalled { .. } => "stalled",
-            Self::Removed | Self::Rerouted => "removed",
+            Self::OtherCas | Self::Rerouted => "removed",
             Self::Closed => "closed",
         }
     }
@@ -254,15 +255,25 @@ impl BlockReceiver {
         self.endpoints.failed(&endpoint.address, severity, Instant::now());
     }
 
+    /// A BFT orderer that has left a view alone knows no leader until the others leave it too, and
+    /// still gets every block. A peer that replays an old config may know no other orderer.
+    fn seek(&self, next: BlockNumber) -> Seek {
+        let seek = Seek::from(Position::Block(next));
+        let is_bft =
+            self.progress.bundle().orderer().is_some_and(|it| it.consensus.bft().is_some());
+        let all = self.source.endpoints(self.progress.bundle()).len();
+        match is_bft && self.channel.source().borrow().failures as usize >= all {
+            true => Seek { error_response: SeekErrorResponse::BestEffort, ..seek },
+            false => seek,
+        }
+    }
+
     /// Receives blocks from one endpoint until it fails.
     async fn follow(&mut self, endpoint: &ServerEndpoint) -> Leave {
         let next = self.progress.next();
         let opened = match self.successor.take() {
             Some(successor) => Ok(successor.stream_from(next)),
-            None => {
-                let seek = Seek::from(Position::Block(next));
-                self.source.open(self.channel.id(), endpoint, seek).await
-            }
+            None => self.source.open(self.channel.id(), endpoint, self.seek(next)).await,
         };
         let mut stream = match opened {
             Ok(stream) => stream,
@@ -373,7 +384,7 @@ impl BlockReceiver {
         if changed && !self.follows_peer {
             self.endpoints.update(self.source.endpoints(self.progress.bundle()));
             if !self.endpoints.contains(endpoint) && self.endpoints.lists(&endpoint.address) {
-                return Err(Leave::Removed);
+                return Err(Leave::OtherCas);
             }
         }
         Ok(())

@@ -15,6 +15,7 @@ use weft_committer::{Channel, Channels};
 use weft_config::genesis::OrgProfile;
 use weft_config::{Bundle, Endpoint, edit};
 use weft_protos::common::{Block, BlockMetadataIndex};
+use weft_protos::orderer::seek_info::SeekErrorResponse;
 use weft_testkit::{Org, tx};
 use weft_types::ChannelId;
 use weft_types::block::metadata;
@@ -89,6 +90,28 @@ impl BlockSource for SecondIsQuickest {
             self.is_cut_off.subscribe().wait_for(|is_cut_off| !is_cut_off).await.unwrap();
         }
         self.memory.open(channel, endpoint, seek).await
+    }
+}
+
+/// An orderer without a leader, which serves only readers that do not insist on one.
+struct Leaderless(MemorySource);
+
+#[async_trait]
+impl BlockSource for Leaderless {
+    fn endpoints(&self, config: &Bundle) -> Vec<ServerEndpoint> {
+        self.0.endpoints(config)
+    }
+
+    async fn open(
+        &self,
+        channel: &ChannelId,
+        endpoint: &ServerEndpoint,
+        seek: Seek,
+    ) -> Result<BlockStream, SourceError> {
+        match seek.error_response {
+            SeekErrorResponse::Strict => Err(SourceError::Ended),
+            SeekErrorResponse::BestEffort => self.0.open(channel, endpoint, seek).await,
+        }
     }
 }
 
@@ -207,5 +230,19 @@ async fn blocks_keep_coming_until_a_better_endpoint_serves() {
     reaches(&channel, 7).await;
     // A block that it had already would have been refused, and the endpoint opened again.
     assert!(!attempts.has_changed().unwrap());
+    channels.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_bft_orderer_without_a_leader_is_the_last_resort() {
+    let mut world = World::new(1).await;
+    let profile = world.network.bft_profile(weft_testkit::draft::CHANNEL);
+    world.chain = vec![weft_config::genesis::block(&profile).unwrap()];
+    let blocks = [world.chain.clone(), Vec::new()].map(watch::Sender::new);
+    let source = Arc::new(Leaderless(MemorySource(blocks, Default::default())));
+    let (channels, channel) = join(&world, &source).await;
+    let mut status = channel.source_watch();
+    let is_served = status.wait_for(|status| status.endpoint.is_some() && status.failures > 0);
+    assert!(tokio::time::timeout(SOON, is_served).await.is_ok());
     channels.shutdown().await;
 }
