@@ -7,7 +7,7 @@ use weft_config::Bundle;
 use weft_converge::proposals::{Open, OpenDefinition, Subject};
 use weft_model::membership::fingerprint;
 use weft_model::text::{counted, escaped, report};
-use weft_plan::changes;
+use weft_plan::changes::{self, Purposes};
 use weft_plan::consortium::change::Change;
 use weft_plan::consortium::risks;
 use weft_protos::common::ConfigUpdate;
@@ -120,12 +120,8 @@ impl Description {
 
 /// The number of `words` after the `purposes`. None may be left out if an element has no purpose: its
 /// line names only its path.
-pub(super) fn count_details(purposes: &[String], words: &[String]) -> usize {
-    let is_bare = |line: &String| line.starts_with("change ") && line.contains(" /Channel");
-    if purposes.is_empty() || purposes.iter().any(is_bare) {
-        return 0;
-    }
-    words.len().saturating_sub(purposes.len())
+pub(super) fn count_details(purposes: &Purposes, words: &[String]) -> usize {
+    if purposes.cover_all { words.len().saturating_sub(purposes.lines.len()) } else { 0 }
 }
 
 /// Prints warnings to standard error.

@@ -396,12 +396,15 @@ fn an_exported_update_comes_back_with_a_signature_and_only_while_it_fits() {
 #[test]
 fn a_short_description_leaves_out_only_what_a_purpose_covers() {
     let words = ["remove member B", "remove member organization B"].map(str::to_owned);
-    let details = count_details(&words[..1], &words);
+    let purposes = weft_plan::changes::Purposes { lines: words[..1].to_vec(), cover_all: true };
+    let details = count_details(&purposes, &words);
     let description = Description { changes: words.to_vec(), details, ..Description::default() };
     assert_eq!(description.brief("`show`"), "changes:\n  remove member B\n  1 detail: `show`\n");
     assert!(description.text().contains("organization B"));
-    let odd = ["change /Channel/Odd", "set /Channel/Odd: 1"].map(str::to_owned);
-    assert_eq!(count_details(&odd[..1], &odd), 0);
+    assert_eq!(
+        count_details(&weft_plan::changes::Purposes { cover_all: false, ..purposes }, &words),
+        0
+    );
 
     let listed = |first: String| {
         let changes = vec![first, "a detail".to_owned()];

@@ -6,6 +6,8 @@
 
 mod headlines;
 
+pub use headlines::Purposes;
+
 use std::collections::BTreeMap;
 
 use prost::Message as _;
@@ -27,7 +29,7 @@ pub fn describe(
 ) -> Vec<String> {
     let before = current.and_then(|config| Bundle::new(channel.clone(), config.clone()).ok());
     let mut lines = before
-        .and_then(|before| Some(purposes(&before, &before.preview(update).ok()?.config)))
+        .and_then(|before| Some(purposes(&before, &before.preview(update).ok()?.config).lines))
         .unwrap_or_default();
     let others = and_more(lines.len().saturating_sub(1));
     if let Some(first) = lines.first_mut() {
@@ -39,7 +41,7 @@ pub fn describe(
 
 /// What the change of a config to `after` is for, in plain words, a line for each purpose. There is
 /// none if `after` is not valid.
-pub fn purposes(before: &Bundle, after: &Config) -> Vec<String> {
+pub fn purposes(before: &Bundle, after: &Config) -> Purposes {
     let after = Bundle::new(before.channel_id().clone(), after.clone());
     after.map(|after| headlines::between(before, &after)).unwrap_or_default()
 }
@@ -270,7 +272,7 @@ mod tests {
         let mut after = bundle.config().clone();
         edit::set_msp(&mut after, &org.msp_id, &msp).unwrap();
         assert_eq!(
-            purposes(&bundle, &after),
+            purposes(&bundle, &after).lines,
             ["change the revocation lists and the administrators, roles or other rules of Org1MSP"]
         );
     }

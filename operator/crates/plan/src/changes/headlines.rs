@@ -18,8 +18,17 @@ const ROOT: &str = "/Channel";
 const APPLICATION: &str = "/Channel/Application";
 const ORDERER: &str = "/Channel/Orderer";
 
-/// One line for each purpose of the change from one config to the other, the gravest first.
-pub(super) fn between(before: &Bundle, after: &Bundle) -> Vec<String> {
+/// What a change of a config is for.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Purposes {
+    /// One line for each purpose, the gravest first.
+    pub lines: Vec<String>,
+    /// Whether every element that differs has a purpose. The line of any other names only its path.
+    pub cover_all: bool,
+}
+
+/// The purposes of the change from one config to the other.
+pub(super) fn between(before: &Bundle, after: &Bundle) -> Purposes {
     let mut reader = Reader { before, after, unsaid: BTreeSet::new(), lines: Vec::new() };
     let [old, new] = [before, after].map(|bundle| bundle.config().channel_group.as_ref());
     if let Some((old, new)) = old.zip(new) {
@@ -34,12 +43,16 @@ pub(super) fn between(before: &Bundle, after: &Bundle) -> Vec<String> {
     reader.access();
     reader.own_parts();
     let Reader { unsaid, lines, .. } = reader;
+    let cover_all = unsaid.is_empty();
     let rest = unsaid.into_iter().map(|(kind, path)| match kind {
         Kind::ModPolicy => format!("change who may change {path}"),
         Kind::Policy => format!("change the policy {path}"),
         Kind::Group | Kind::Value => format!("change {path}"),
     });
-    lines.into_iter().chain(rest).map(|line| escaped(&line)).collect()
+    Purposes {
+        lines: lines.into_iter().chain(rest).map(|line| escaped(&line)).collect(),
+        cover_all,
+    }
 }
 
 /// What differs at a path.

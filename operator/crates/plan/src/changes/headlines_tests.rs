@@ -11,7 +11,7 @@ use crate::changes::describe;
 use crate::consortium::fixture::{Company, Consortium, Fields, updated};
 
 fn said(bundle: &Bundle, after: &Config) -> Vec<String> {
-    between(bundle, &updated(bundle, after))
+    between(bundle, &updated(bundle, after)).lines
 }
 
 #[test]

@@ -234,7 +234,7 @@ impl Updates<'_> {
     }
 
     fn purposes_of(&self, change: &Change) -> String {
-        let lines = purposes(self.current, change.after());
+        let lines = purposes(self.current, change.after()).lines;
         if lines.is_empty() { "change the config".to_owned() } else { lines.join(", ") }
     }
 
