@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use weft_client::{Call, ClientError, Connection, Gateway, Peer, Submitted};
+use weft_client::{Call, Cause, ClientError, Connection, Gateway, Peer, Submitted};
 use weft_model::text::report;
 use weft_msp::SigningIdentity;
 use weft_protos::common::Envelope;
@@ -109,7 +109,7 @@ impl Reached {
         {
             text.push_str(&format!("; the user's would be in {}", path.display()));
         }
-        if text.contains(NOT_INITIALIZED) {
+        if error.cause() == Cause::NotInitialized {
             text.push_str(
                 "; `weft invoke --init FUNCTION ARGUMENT...` makes the contract's first call",
             );
@@ -117,7 +117,3 @@ impl Reached {
         text.into()
     }
 }
-
-/// What peers answer to a call before the required first one (Fabric:
-/// `core/chaincode/chaincode_support.go`).
-const NOT_INITIALIZED: &str = "must call as init first";

@@ -12,7 +12,7 @@ use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::{Resource, ResourceExt};
 use weft_api::{Chaincode, Organization};
-use weft_client::ClientError;
+use weft_client::{Cause, ClientError};
 use weft_converge::{Access, NodeRef};
 use weft_model::text;
 use weft_objects::group::NodeError;
@@ -40,9 +40,6 @@ const POLL_COPYING: Duration = Duration::from_secs(2);
 /// When an organization is reconciled again whose peers cannot be asked. Their start is watched.
 const QUIET: Duration = Duration::from_secs(300);
 
-/// In the answer of a peer that cannot read a channel or a package for now.
-const UNLISTED: &str = "could not list the packages";
-
 /// A peer, and its packages if it has listed them.
 pub type Listing = (Node, Option<Vec<StoredPackage>>);
 
@@ -67,10 +64,8 @@ pub async fn reconcile(context: &Context, organization: &Organization) -> Durati
     let access = endpoints::access(context, &snapshot, network);
     let answers = weft_converge::packages::stored(&access, &asked).await;
     // Peers of a version without source packages refuse the question.
-    let is_worth_polling = answers.iter().any(|answer| match answer {
-        Err(ClientError::Proposal { message, .. }) => message.contains(UNLISTED),
-        _ => true,
-    });
+    let knows = |error: &ClientError| error.cause() != Cause::UnknownFunction;
+    let is_worth_polling = answers.iter().any(|answer| answer.as_ref().err().is_none_or(knows));
     let listing = |peer: Node| {
         let answer = asked.iter().zip(&answers).find(|(node, _)| node.name == peer.name);
         let installed = answer.and_then(|(_, answer)| answer.as_ref().ok().cloned());
@@ -251,7 +246,7 @@ pub async fn irreplaceable(
     let mut answers = weft_converge::packages::stored(access, std::slice::from_ref(peer)).await;
     let mut installed = match answers.pop().transpose() {
         // Peers of a version without source packages refuse the question.
-        Err(ClientError::Proposal { message, .. }) if !message.contains(UNLISTED) => Vec::new(),
+        Err(error) if error.cause() == Cause::UnknownFunction => Vec::new(),
         answer => answer?.unwrap_or_default(),
     };
     let chaincodes = chaincodes_of(context, organization_of(snapshot, peer), snapshot);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use tokio::time::{Instant, sleep, timeout};
-use weft_client::{Call, ClientError, Peer};
+use weft_client::{Call, Cause, ClientError, Peer};
 use weft_config::Bundle;
 use weft_config::block::{bundle_from_block, last_config_index};
 use weft_proof::{Demand, FUNCTION, Proof, ProofError};
@@ -179,10 +179,12 @@ impl Gatherer<'_> {
             let answer = timeout(ANSWER, gateway.evaluate(call.clone())).await;
             let error = match answer.map_err(|_| GatherError::Silent)? {
                 Ok(json) => break json,
-                Err(error) => self.failed(error),
+                Err(error) => error,
             };
-            if !error.to_string().contains("no such transaction ID") || Instant::now() > end {
-                return Err(explain(error));
+            match error.cause() {
+                Cause::UnknownTransaction if Instant::now() <= end => {}
+                Cause::UnknownFunction => return Err(GatherError::NoTrees),
+                _ => return Err(self.failed(error)),
             }
             sleep(Duration::from_millis(100)).await;
         };
@@ -199,26 +201,5 @@ impl Gatherer<'_> {
 
     fn failed(&self, error: ClientError) -> GatherError {
         GatherError::Peer { is_refusal: error.refusal().is_some(), text: (self.describe)(error) }
-    }
-}
-
-/// A peer that has the function never names it in a refusal. One that lacks it finds no ACL for it.
-fn explain(error: GatherError) -> GatherError {
-    if error.to_string().contains(FUNCTION) { GatherError::NoTrees } else { error }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_peer_without_the_function_is_told_from_one_that_refuses() {
-        let explained = |text: &str| {
-            explain(GatherError::Peer { text: text.to_owned(), is_refusal: true }).to_string()
-        };
-        let lacks = "access denied for [GetTransactionProof][supply]: [Unmapped policy for qscc/…]";
-        assert!(explained(lacks).ends_with("it is Fabric's, or an older Weft"));
-        let refuses = "access denied for [GetTransactionByID][supply]: [policy not satisfied]";
-        assert_eq!(explained(refuses), refuses);
     }
 }

@@ -5,14 +5,10 @@ use axum::response::{IntoResponse, Response};
 use schemars::JsonSchema;
 use serde::Serialize;
 use weft_base::report;
-use weft_client::ClientError;
+use weft_client::{Cause, ClientError};
 use weft_index::IndexError;
 
 pub(crate) const MEDIA_TYPE: &str = "application/problem+json";
-
-const MISMATCH: &str = "ProposalResponsePayloads do not match";
-/// The gateway's words for a call that it refuses because of a private value.
-const DISCLOSURE: &str = "the transaction would publish private data";
 
 /// The kinds of problems. `docs/reference/console-api.md` lists them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,6 +90,9 @@ pub(crate) struct Problem {
     /// What came of a submit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub outcome: Option<Outcome>,
+    /// Whether the endorsers' results differ.
+    #[serde(skip)]
+    pub is_mismatch: bool,
 }
 
 impl Problem {
@@ -101,7 +100,16 @@ impl Problem {
         let (status, name, title) = kind.describe();
         let r#type = format!("urn:weft:problem:{name}");
         let detail = detail.into();
-        Self { r#type, title, status, detail, transaction_id: None, code: None, outcome: None }
+        Self {
+            r#type,
+            title,
+            status,
+            detail,
+            transaction_id: None,
+            code: None,
+            outcome: None,
+            is_mismatch: false,
+        }
     }
 
     pub(crate) fn bad_request(detail: impl Into<String>) -> Self {
@@ -129,7 +137,7 @@ impl Problem {
     /// The problem of a submit that sent no transaction, unless it has an outcome already.
     pub(crate) fn not_done(self) -> Self {
         // Endorsers also differ while one of them is a block behind.
-        let may_pass = matches!(self.status, 401 | 409 | 429) || self.detail.starts_with(MISMATCH);
+        let may_pass = matches!(self.status, 401 | 409 | 429) || self.is_mismatch;
         let is_final = self.status().is_client_error() && !may_pass;
         let outcome = if is_final { Outcome::Refused } else { Outcome::NotDone };
         Self { outcome: self.outcome.or(Some(outcome)), ..self }
@@ -171,14 +179,16 @@ impl From<IndexError> for Problem {
 
 impl From<ClientError> for Problem {
     fn from(error: ClientError) -> Self {
-        match (error.refusal(), error.differences()) {
+        let cause = error.cause();
+        let problem = match (error.refusal(), error.differences()) {
             (Some(words), Some(differences)) => {
                 Self::new(Kind::Refused, format!("{words}\n{differences}"))
             }
-            (Some(words), None) if words.contains(DISCLOSURE) => Self::new(Kind::Forbidden, words),
+            (Some(words), None) if cause == Cause::Disclosure => Self::new(Kind::Forbidden, words),
             (Some(words), None) => Self::new(Kind::Refused, words),
             (None, _) => Self::new(Kind::Unavailable, report(&error)),
-        }
+        };
+        Self { is_mismatch: cause == Cause::Mismatch, ..problem }
     }
 }
 

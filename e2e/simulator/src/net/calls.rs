@@ -7,7 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use futures::{StreamExt as _, stream};
 use tokio::time::sleep;
-use weft_client::{ChannelInfo, ClientError};
+use weft_client::{Cause, ChannelInfo, ClientError};
 use weft_config::block::last_config_index;
 use weft_converge::nodes::{Answer, Blocks, Command, Node, Nodes};
 use weft_converge::{Actor, NodeRef};
@@ -227,7 +227,12 @@ impl Node for Callee {
     async fn broadcast(&self, envelope: &Envelope) -> Answer<()> {
         let node = self.node.address.clone();
         let outcome = self.call(|net, id| net.broadcast(id, envelope)).await?;
-        outcome.map_err(|(status, info)| ClientError::Broadcast { node, status, info })
+        outcome.map_err(|(status, info)| ClientError::Broadcast {
+            node,
+            status,
+            info,
+            cause: Cause::Unstated,
+        })
     }
 
     async fn channel(&self, _: &ChannelId) -> Answer<Option<ChannelInfo>> {

@@ -1,14 +1,13 @@
 //! Errors between a client and a node.
 
 use prost::Message;
+use weft_protos::cause::{self, Cause};
 use weft_protos::common::Status as BroadcastStatus;
 use weft_protos::gateway::ErrorDetail;
 use weft_rpc::connect::{ConnectError, explain};
 use weft_rpc::tls::HandshakeFailure;
 use weft_types::transaction::AssembleError;
 use weft_types::{SignError, TxId, ValidationCode};
-
-use crate::refusal::{self, MISMATCH};
 
 /// A failed call. The texts begin with what happened, in the words of the contract or the node.
 #[derive(Debug, thiserror::Error)]
@@ -45,6 +44,8 @@ pub enum ClientError {
         status: i32,
         /// Its message.
         message: String,
+        /// The kind of failure.
+        cause: Cause,
     },
     /// An orderer refused an envelope.
     #[error(
@@ -59,6 +60,8 @@ pub enum ClientError {
         status: BroadcastStatus,
         /// Its message.
         info: String,
+        /// The kind of failure.
+        cause: Cause,
     },
     /// A Deliver stream ended with a status instead of the block.
     #[error("the node sent no block (deliver from {node}, {})", status.as_str_name())]
@@ -136,6 +139,8 @@ pub struct EndorserError {
     pub msp_id: String,
     /// Its message.
     pub message: String,
+    /// The kind of failure.
+    pub cause: Cause,
 }
 
 /// `google.rpc.Status` (google/rpc/status.proto), which carries the details of a gRPC error.
@@ -179,9 +184,11 @@ impl ClientError {
                 // A status with a source was made here, of a failure of the connection.
                 let is_answer = std::error::Error::source(status.as_ref()).is_none()
                     && !matches!(status.code(), Cancelled | DeadlineExceeded);
-                let messages = endorsers.iter().map(|endorser| endorser.message.as_str());
                 let message = match *method {
-                    "endorse" | "evaluate" => refusal::among(status, messages)?,
+                    "endorse" | "evaluate" => {
+                        let (cause, message) = decisive(status, endorsers);
+                        cause.is_refusal().then_some(message)?
+                    }
                     _ => endorsers.first().map_or(status.message(), |first| &first.message),
                 };
                 is_answer.then(|| contract_words(message))
@@ -190,17 +197,22 @@ impl ClientError {
         }
     }
 
+    /// The kind of failure, for programs to decide by. Among several endorsers' answers, a contract's
+    /// error comes first, and an outage last.
+    pub fn cause(&self) -> Cause {
+        match self {
+            ClientError::Broadcast { status: BroadcastStatus::Forbidden, .. }
+            | ClientError::Deliver { status: BroadcastStatus::Forbidden, .. } => Cause::Denied,
+            ClientError::Proposal { cause, .. } | ClientError::Broadcast { cause, .. } => *cause,
+            ClientError::Rpc { status, endorsers, .. } => decisive(status, endorsers).0,
+            ClientError::Invalid { .. } => Cause::Invalid,
+            _ => Cause::Unavailable,
+        }
+    }
+
     /// Whether the node refuses the caller: its identity is revoked or expired, or lacks the right.
     pub fn is_denied(&self) -> bool {
-        let denies = |message: &str| refusal::DENIED.iter().any(|part| message.contains(part));
-        match self {
-            ClientError::Broadcast { status, .. } | ClientError::Deliver { status, .. } => {
-                *status == BroadcastStatus::Forbidden
-            }
-            ClientError::Proposal { message, .. } => denies(message),
-            ClientError::Rpc { status, .. } => denies(status.message()),
-            _ => false,
-        }
+        self.cause() == Cause::Denied
     }
 
     /// Where the endorsers' answers differ, as lines of text, if that is the error. Fabric's gateway
@@ -233,12 +245,18 @@ impl ClientError {
 
 fn endorser_errors(status: &tonic::Status) -> Vec<EndorserError> {
     let Ok(decoded) = RpcStatus::decode(status.details()) else { return Vec::new() };
+    let mut codes = cause::codes(status.metadata()).skip(1);
     decoded
         .details
         .iter()
         .filter(|any| any.type_url.ends_with("gateway.ErrorDetail"))
         .filter_map(|any| ErrorDetail::decode(any.value.as_slice()).ok())
         .map(|detail| EndorserError {
+            cause: Cause::read(
+                codes.next().unwrap_or_default(),
+                &detail.message,
+                Cause::Unavailable,
+            ),
             address: detail.address,
             msp_id: detail.msp_id,
             message: detail.message,
@@ -246,10 +264,20 @@ fn endorser_errors(status: &tonic::Status) -> Vec<EndorserError> {
         .collect()
 }
 
+/// The failure that decides a call, among those of its endorsers and the node's own.
+fn decisive<'a>(status: &'a tonic::Status, endorsers: &'a [EndorserError]) -> (Cause, &'a str) {
+    let own = (Cause::of_status(status), status.message());
+    let all = endorsers.iter().map(|endorser| (endorser.cause, endorser.message.as_str()));
+    let rank = |(cause, _): &(Cause, &str)| {
+        (*cause != Cause::Contract, !cause.is_refusal(), *cause == Cause::Unavailable)
+    };
+    all.chain([own]).min_by_key(rank).unwrap_or(own)
+}
+
 /// Weft's gateway puts them below Fabric's message.
 fn differences<'a>(status: &'a tonic::Status, endorsers: &[EndorserError]) -> Option<&'a str> {
     let (_, below) = status.message().split_once('\n')?;
-    endorsers.iter().any(|endorser| endorser.message == MISMATCH).then_some(below)
+    endorsers.iter().any(|endorser| endorser.cause == Cause::Mismatch).then_some(below)
 }
 
 /// The words of the endorsers, or else of the node, then the call. Endorsers that say the same are
@@ -261,7 +289,7 @@ fn rpc_message(
     endorsers: &[EndorserError],
 ) -> String {
     let mut reasons: Vec<(&str, Vec<String>)> = Vec::new();
-    for EndorserError { address, msp_id, message } in endorsers {
+    for EndorserError { address, msp_id, message, .. } in endorsers {
         let (message, who) = (contract_words(message), format!("{address} of {msp_id}"));
         match reasons.iter_mut().find(|(known, _)| *known == message) {
             Some((_, all)) => all.push(who),
@@ -302,20 +330,18 @@ fn words<'a>(text: &'a str, none: &'a str) -> &'a str {
 mod tests {
     use super::*;
 
+    const MISMATCH: &str = "ProposalResponsePayloads do not match";
+
     #[test]
     fn a_refused_caller_is_told_from_other_failures() {
         let node = || "peer0".to_owned();
         let delivery = |status| ClientError::Deliver { node: node(), status };
         assert!(delivery(BroadcastStatus::Forbidden).is_denied());
         assert!(!delivery(BroadcastStatus::ServiceUnavailable).is_denied());
-        let proposal = |message: &str| ClientError::Proposal {
-            node: node(),
-            chaincode: "qscc".to_owned(),
-            status: 500,
-            message: message.to_owned(),
-        };
-        assert!(proposal("error validating proposal: access denied").is_denied());
-        assert!(!proposal("no such block").is_denied());
+        let refused =
+            |text| ClientError::rpc("n", "process proposal", tonic::Status::unknown(text));
+        assert!(refused("error validating proposal: access denied").is_denied());
+        assert!(!refused("no such block").is_denied());
     }
 
     fn failed(message: &str, endorsers: &[(&str, &str)]) -> String {
@@ -325,6 +351,7 @@ mod tests {
                 address: (*address).to_owned(),
                 msp_id: "Org1MSP".to_owned(),
                 message: (*message).to_owned(),
+                cause: Cause::read(0, message, Cause::Unavailable),
             })
             .collect();
         rpc_message("peer0:7051", "endorse", &tonic::Status::aborted(message), &endorsers)
@@ -387,9 +414,33 @@ mod tests {
     }
 
     #[test]
+    fn a_refusal_counts_although_another_endorser_is_down() {
+        let refusal = |causes: &[Cause]| {
+            let endorser = |cause: &Cause| EndorserError {
+                address: "a:1".to_owned(),
+                msp_id: "Org1MSP".to_owned(),
+                message: format!("{cause:?}"),
+                cause: *cause,
+            };
+            let status = Box::new(tonic::Status::aborted("failed to endorse transaction"));
+            let endorsers = causes.iter().map(endorser).collect();
+            let error =
+                ClientError::Rpc { node: String::new(), method: "endorse", status, endorsers };
+            error.refusal().map(str::to_owned)
+        };
+        assert_eq!(refusal(&[Cause::Unavailable, Cause::NotInstalled, Cause::ContractEnded]), None);
+        assert_eq!(refusal(&[Cause::Unavailable, Cause::Mismatch]).unwrap(), "Mismatch");
+        assert_eq!(refusal(&[Cause::Denied, Cause::Contract]).unwrap(), "Contract");
+    }
+
+    #[test]
     fn what_may_pass_is_tried_again() {
-        let broadcast =
-            |status| ClientError::Broadcast { node: String::new(), status, info: String::new() };
+        let broadcast = |status| ClientError::Broadcast {
+            node: String::new(),
+            status,
+            info: String::new(),
+            cause: Cause::Unavailable,
+        };
         assert!(broadcast(BroadcastStatus::ServiceUnavailable).can_retry());
         assert!(!broadcast(BroadcastStatus::Forbidden).can_retry());
         let rpc = |status| ClientError::rpc("n", "m", status);

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use prost::Message;
 use tokio_stream::{Stream, StreamExt};
 use weft_crypto::Suite;
+use weft_protos::cause::{self, Cause};
 use weft_protos::common::Envelope;
 use weft_protos::dryrun::Outcome;
 use weft_protos::dryrun::dry_run_client::DryRunClient;
@@ -149,9 +150,11 @@ impl Gateway {
             tonic::Code::Unimplemented => tonic::Status::unimplemented(NO_DRY_RUNS),
             _ => status,
         });
-        let response = answer.map_err(self.error("dry run"))?.into_inner();
+        let (headers, response, _) = answer.map_err(self.error("dry run"))?.into_parts();
         if !(200..400).contains(&response.status) {
+            let code = cause::codes(&headers).next().unwrap_or_default();
             return Err(ClientError::Proposal {
+                cause: Cause::read(code, &response.message, Cause::Contract),
                 node: self.address().to_owned(),
                 chaincode,
                 status: response.status,

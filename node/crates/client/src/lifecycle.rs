@@ -99,11 +99,7 @@ pub async fn committed(
     let args = QueryChaincodeDefinitionArgs { name: name.to_owned() }.encode_to_vec().into();
     match peer.call(Some(channel), LIFECYCLE, "QueryChaincodeDefinition", args).await {
         Ok(answer) => peer.read(answer).map(Some),
-        // Fabric answers 404 with this text for a name that is not defined.
         Err(ClientError::Proposal { status: 404, .. }) => Ok(None),
-        Err(ClientError::Proposal { message, .. }) if message.contains("is not defined") => {
-            Ok(None)
-        }
         Err(error) => Err(error),
     }
 }

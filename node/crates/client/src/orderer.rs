@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout};
 use tokio_stream::Stream;
+use weft_protos::cause::Cause;
 use weft_protos::common::{Block, Envelope};
 use weft_protos::link::Load;
 use weft_protos::link::routing_client::RoutingClient;
@@ -200,5 +201,5 @@ impl Orderer {
 }
 
 fn is_without_channel(error: &ClientError) -> bool {
-    matches!(error, ClientError::Broadcast { info, .. } if weft_types::broadcast::lacks_channel(info))
+    error.cause() == Cause::UnknownChannel
 }

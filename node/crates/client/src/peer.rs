@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use prost::Message;
+use weft_protos::cause::Cause;
 use weft_protos::common::{Block, BlockchainInfo, Config};
 use weft_protos::discovery::discovery_client::DiscoveryClient;
 use weft_protos::discovery::{
@@ -308,9 +309,13 @@ impl Peer {
         let (status, message) =
             answer.map_or((0, String::new()), |answer| (answer.status, answer.message.clone()));
         if !(200..400).contains(&status) {
+            // Only the peer's own errors have status 500 and no payload.
+            let is_peers = status == 500 && response.payload.is_empty();
+            let otherwise = if is_peers { Cause::Unavailable } else { Cause::Contract };
             return Err(ClientError::Proposal {
                 node: self.address().to_owned(),
                 chaincode: chaincode.to_owned(),
+                cause: Cause::read(response.cause, &message, otherwise),
                 status,
                 message,
             });

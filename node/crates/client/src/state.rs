@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use prost::Message;
+use weft_protos::cause::Cause;
 use weft_protos::inspection::{
     DropIndexResult, Explanation, HotKey, HotKeys, IndexList, IndexName, IndexQuery, StatePage,
     StateQuery,
@@ -93,35 +94,10 @@ impl Peer {
 
 /// A peer that lacks a function usually says that access is denied, because it has no ACL for it.
 fn reworded(mut error: ClientError, function: &str) -> ClientError {
-    if let ClientError::Proposal { message, .. } = &mut error
-        && lacks(function, message)
-    {
+    if let ClientError::Proposal { message, cause: Cause::UnknownFunction, .. } = &mut error {
         *message = format!(
             "the peer has no function {function}: it is a peer of Fabric, or of an earlier release of Weft"
         );
     }
     error
-}
-
-fn lacks(function: &str, message: &str) -> bool {
-    let endings = [
-        format!("[no policy is defined for resource qscc/{function}]"),
-        format!("[Unmapped policy for qscc/{function}]"),
-        format!("Requested function {function} not found."),
-    ];
-    endings.iter().any(|ending| message.ends_with(ending))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_missing_function_is_told_from_a_refusal() {
-        let denied = |why: &str| format!("access denied for [QueryState][supply]: [{why}]");
-        assert!(lacks(QUERY_STATE, &denied("no policy is defined for resource qscc/QueryState")));
-        assert!(lacks(QUERY_STATE, &denied("Unmapped policy for qscc/QueryState")));
-        assert!(lacks(QUERY_STATE, "Requested function QueryState not found."));
-        assert!(!lacks(QUERY_STATE, &denied("failed evaluating policy on signed data")));
-    }
 }

@@ -1,6 +1,7 @@
 //! Streams of an orderer: the answers to many envelopes, and blocks as they are written.
 
 use tonic::Streaming;
+use weft_protos::cause::Cause;
 use weft_protos::common::{Block, Status};
 use weft_protos::orderer::deliver_response::Type;
 use weft_protos::orderer::{BroadcastResponse, DeliverResponse};
@@ -59,7 +60,10 @@ pub(crate) async fn next<T>(
 pub(crate) fn accepted(node: &str, answer: BroadcastResponse) -> Result<(), ClientError> {
     match Status::try_from(answer.status).unwrap_or(Status::Unknown) {
         Status::Success => Ok(()),
-        status => Err(ClientError::Broadcast { node: node.to_owned(), status, info: answer.info }),
+        status => {
+            let cause = Cause::read(answer.cause, &answer.info, Cause::Unavailable);
+            Err(ClientError::Broadcast { node: node.to_owned(), status, info: answer.info, cause })
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tokio::time::timeout;
-use weft_client::{Call, ClientError, Peer};
+use weft_client::{Call, Cause, ClientError, Peer};
 use weft_model as model;
 use weft_model::text::report;
 use weft_plan::Waiting;
@@ -14,10 +14,6 @@ use super::chaincode::{ChaincodeInput, ChaincodeOutcome, ChaincodeState};
 
 /// Longest time for the call: a contract may fill its ledger, for which peers give it 30 s by default.
 const PATIENCE: Duration = Duration::from_secs(60);
-
-/// What an endorser answers once the call was made for the version in force (Fabric:
-/// `core/chaincode/chaincode_support.go`, `CheckInvocation`).
-const DONE: &str = "is already initialized but called as init";
 
 /// Makes the first call that the manifest names, unless it was made for this version; whether it did.
 /// The chaincode's definition is committed, and `peer` knows its endorsers. `delay` is
@@ -36,7 +32,7 @@ pub async fn initialize(
     let patience = PATIENCE.saturating_add(delay);
     match timeout(patience, peer.gateway(channel).submit(call)).await {
         Ok(Ok(_)) => Ok(true),
-        Ok(Err(error)) if is_done(&error) => Ok(false),
+        Ok(Err(error)) if error.cause() == Cause::AlreadyInitialized => Ok(false),
         Ok(Err(error)) => Err(error),
         Err(_) => Err(ClientError::Timeout {
             node: peer.address().to_owned(),
@@ -64,9 +60,4 @@ pub async fn complete(access: &Access, input: &ChaincodeInput<'_>, outcome: &mut
             outcome.state = ChaincodeState::Waiting(Waiting::new("InitFailed", message));
         }
     }
-}
-
-fn is_done(error: &ClientError) -> bool {
-    let ClientError::Rpc { status, endorsers, .. } = error else { return false };
-    status.message().contains(DONE) || endorsers.iter().any(|one| one.message.contains(DONE))
 }

@@ -23,7 +23,7 @@ const LIFECYCLE: &str = "_lifecycle";
 const COPY_TIME: Duration = Duration::from_secs(60);
 
 /// The packages of each peer, in the order of `peers`. A peer of a version without source packages
-/// answers with [`ClientError::Proposal`].
+/// answers with [`weft_client::Cause::UnknownFunction`].
 pub async fn stored(
     access: &Access,
     peers: &[NodeRef],

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use prost::Message as _;
 use weft_api::ProposalStatus;
 use weft_client::lifecycle::{self, Definition};
 use weft_client::{Board, ClientError, Peer};
@@ -183,23 +182,10 @@ async fn still_open(
             committed,
             approvals,
         })),
-        Err(ClientError::Proposal { message, .. })
-            if !is_denial(&message, &proposed.definition) =>
-        {
-            Ok(None)
-        }
+        // A refusal of the caller says nothing about the definition.
+        Err(error @ ClientError::Proposal { .. }) if !error.is_denied() => Ok(None),
         Err(error) => Err(error),
     }
-}
-
-/// Whether a peer's refusal is about the caller, and says nothing about the definition. A refusal
-/// may quote the definition, whose words are its proposer's.
-fn is_denial(message: &str, definition: &definitions::Definition) -> bool {
-    let encoded = definition.encode_to_vec();
-    let quotable = String::from_utf8_lossy(&encoded);
-    ["access denied", "failed evaluating policy", "failed ACL check"]
-        .iter()
-        .any(|words| message.contains(words) && !quotable.contains(words))
 }
 
 pub(crate) fn for_client(definition: &definitions::Definition) -> Definition {

@@ -14,7 +14,7 @@ use futures::future::join_all;
 use parking_lot::Mutex;
 use prost::Message as _;
 use weft_base::report;
-use weft_client::{Call, ClientError, Operations, Peer, lifecycle};
+use weft_client::{Call, Cause, ClientError, Operations, Peer, lifecycle};
 use weft_config::Bundle;
 use weft_converge::port;
 use weft_msp::policy::application::{ApplicationPolicy, DEFAULT_ENDORSEMENT};
@@ -332,26 +332,16 @@ fn of_report(report: &NodeReport, package_id: &str) -> Option<Seen> {
     }
 }
 
-/// A peer and a contract refuse with the same status, so only the texts differ (Fabric: `core/endorser`,
-/// `core/chaincode`, `internal/pkg/gateway`).
+/// Only the contract's own answer proves that it runs.
 fn of_answer(answer: Result<(), ClientError>) -> Seen {
     let Err(error) = answer else { return Seen::Running };
-    let text = report(&error);
-    let has = |parts: &[&str]| parts.iter().any(|part| text.contains(part));
-    if has(&["must call as init first"]) {
-        Seen::Withheld("it waits for its init call".to_owned())
-    } else if has(&["has been successfully defined", "no peers available to evaluate"]) {
-        Seen::NotInstalled(text)
-    } else if has(&["access denied", "ailed evaluating policy", "client identity expired"]) {
-        Seen::Withheld(text)
-    } else if has(&["chaincode stream terminated"]) {
-        Seen::Ended
-    } else if has(&["transaction returned with failure"]) {
-        Seen::Running
-    } else if has(&["error in simulation: ", "failed to endorse: "]) || error.refusal().is_none() {
-        Seen::Stopped(text)
-    } else {
-        Seen::Running
+    match error.cause() {
+        Cause::Contract => Seen::Running,
+        Cause::NotInitialized => Seen::Withheld("it waits for its init call".to_owned()),
+        Cause::NotInstalled => Seen::NotInstalled(report(&error)),
+        Cause::ContractEnded => Seen::Ended,
+        cause if cause.is_refusal() => Seen::Withheld(report(&error)),
+        _ => Seen::Stopped(report(&error)),
     }
 }
 
@@ -389,6 +379,7 @@ mod tests {
             chaincode: "asset".to_owned(),
             status: 500,
             message: message.to_owned(),
+            cause: Cause::read(0, message, Cause::Contract),
         }))
     }
 

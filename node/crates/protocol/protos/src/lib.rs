@@ -18,6 +18,7 @@
 #![deny(rustdoc::broken_intra_doc_links)]
 
 pub mod bound;
+pub mod cause;
 pub mod codec;
 pub mod ext;
 pub mod methods;
@@ -122,8 +123,13 @@ mod wire {
         package!("weft.board");
     }
 
-    /// Packages that import Fabric's, and so must be nested as their names are.
+    /// Packages that import Fabric's or that those import, and so must be nested as their names are.
     pub mod weft {
+        /// The causes of failures (package `weft.cause`).
+        pub mod cause {
+            package!("weft.cause");
+        }
+
         /// Dry runs of proposals (package `weft.dryrun`).
         pub mod dryrun {
             package!("weft.dryrun");

@@ -7,7 +7,6 @@
 //! crate reads neither clock nor random generator: callers pass times and nonces.
 
 pub mod block;
-pub mod broadcast;
 pub mod channel;
 pub mod config;
 pub mod envelope;

@@ -20,6 +20,7 @@ use tracing::debug;
 use weft_crypto::batch::MIN_BATCH;
 use weft_msp::{SignedBy, remember_valid};
 use weft_ordering::msgprocessor::{self, Rejection};
+use weft_protos::cause::Cause;
 use weft_protos::common::{Envelope, HeaderType, Status};
 use weft_protos::orderer::atomic_broadcast_server::AtomicBroadcast;
 use weft_protos::orderer::{BroadcastResponse, DeliverResponse};
@@ -212,6 +213,7 @@ impl BroadcastService {
     ) -> Answer {
         let Validated { checked, mut record } = one;
         record.submitted = Instant::now();
+        let lacks_channel = matches!(checked, Err(Rejection::UnknownChannel { .. }));
         let outcome = match checked {
             Ok((channel, checked)) => {
                 if slot.is_none() {
@@ -237,7 +239,14 @@ impl BroadcastService {
         };
         Ok(outcome.map(move |(status, info)| {
             record.finish(status);
-            BroadcastResponse { status: status.into(), info }
+            let cause = match status {
+                _ if lacks_channel => Cause::UnknownChannel,
+                Status::Success => Cause::Unstated,
+                Status::Forbidden => Cause::Denied,
+                Status::BadRequest | Status::RequestEntityTooLarge => Cause::Invalid,
+                _ => Cause::Unavailable,
+            };
+            BroadcastResponse { status: status.into(), info, cause: cause.into() }
         }))
     }
 

@@ -63,7 +63,7 @@ pub enum Rejection {
     /// The creator's key or the transaction's id does not fit the channel.
     #[error(transparent)]
     Suite(#[from] SuiteError),
-    /// No such channel here. Senders know this text ([`weft_types::broadcast::lacks_channel`]).
+    /// No such channel here. Gateways of 0.2.0 know this text.
     #[error("channel {channel:?} does not exist")]
     UnknownChannel {
         /// The name in the header.

@@ -4,6 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use weft_protos::cause::Cause;
+
 use crate::host::HostError;
 use crate::package::PackageError;
 
@@ -19,6 +21,21 @@ pub struct ChaincodeError {
 }
 
 impl ChaincodeError {
+    /// Its kind, for the client.
+    #[must_use]
+    pub fn cause(&self) -> Cause {
+        match &self.source {
+            ExecuteError::Invocation(refusal) | ExecuteError::System(refusal) => refusal.cause,
+            ExecuteError::StreamTerminated | ExecuteError::InstanceLost => Cause::ContractEnded,
+            ExecuteError::Failure(_) => Cause::Contract,
+            ExecuteError::TooLarge { .. } | ExecuteError::TooDeep { .. } => Cause::Invalid,
+            ExecuteError::Launch { .. }
+            | ExecuteError::DuplicateTransaction { .. }
+            | ExecuteError::Timeout
+            | ExecuteError::Response(_) => Cause::Unavailable,
+        }
+    }
+
     /// Whether a retry of the proposal can succeed, later or at another peer.
     #[must_use]
     pub fn is_transient(&self) -> bool {

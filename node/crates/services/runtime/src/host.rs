@@ -1,6 +1,7 @@
 //! The peer around the runtime.
 
 use async_trait::async_trait;
+use weft_protos::cause::Cause;
 use weft_protos::peer;
 
 use crate::state::{BlockingState, StateAccess};
@@ -9,14 +10,16 @@ use crate::state::{BlockingState, StateAccess};
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
 pub struct HostError {
-    /// The refusal and its cause.
+    /// The refusal in words.
     pub message: String,
+    /// Its kind.
+    pub cause: Cause,
 }
 
 impl HostError {
-    /// A refusal with this text.
+    /// A refusal with this text, which may not last.
     pub fn new(message: impl Into<String>) -> Self {
-        Self { message: message.into() }
+        Self { message: message.into(), cause: Cause::Unavailable }
     }
 }
 

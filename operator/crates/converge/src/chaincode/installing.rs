@@ -4,15 +4,13 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use weft_client::ClientError;
+use weft_client::{Cause, ClientError};
 use weft_plan::chaincode::PackageFile;
 
 use crate::CALL;
 use crate::access::Access;
 use crate::node_ref::NodeRef;
 
-/// What a peer answers for a package that it has (Fabric: `core/chaincode/lifecycle/lifecycle.go`).
-const INSTALLED: &str = "already successfully installed";
 /// The slowest upload that is waited for.
 const UPLOAD_BYTES_PER_SECOND: u64 = 1024 * 1024;
 
@@ -48,7 +46,7 @@ pub(super) async fn install_at(
     match access.limited(limit, node, WHAT, peer.install(package.bytes.clone())).await {
         Ok(_) => Ok(true),
         // The build of an earlier, interrupted install has finished meanwhile.
-        Err(ClientError::Proposal { message, .. }) if message.contains(INSTALLED) => Ok(true),
+        Err(error) if error.cause() == Cause::AlreadyInstalled => Ok(true),
         Err(error) => Err(error),
     }
 }

@@ -237,7 +237,7 @@ impl AtomicBroadcast for Echo {
                     b"bind" => material().map_or_else(String::new, |bytes| hex(bytes.into())),
                     _ => info,
                 };
-                Some((Ok(BroadcastResponse { status: 200, info }), requests))
+                Some((Ok(BroadcastResponse { status: 200, info, cause: 0 }), requests))
             }
         });
         Ok(Response::new(Box::pin(responses)))

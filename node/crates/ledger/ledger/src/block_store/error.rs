@@ -93,6 +93,17 @@ pub enum BlockStoreError {
 }
 
 impl BlockStoreError {
+    /// Whether this store is sound and lacks the block, which another may have.
+    pub fn is_lack(&self) -> bool {
+        matches!(
+            self,
+            Self::Gone { .. }
+                | Self::Discarded { .. }
+                | Self::NoArchive { .. }
+                | Self::Archive { .. }
+        )
+    }
+
     /// Whether the same call can succeed later without a repair of the data.
     pub fn can_retry(&self) -> bool {
         matches!(self, Self::Store { source, .. } if source.can_retry())

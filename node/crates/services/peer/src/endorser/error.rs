@@ -11,13 +11,13 @@ use weft_endorsing::acl::AclError;
 use weft_endorsing::interest::InterestError;
 use weft_endorsing::lifecycle::SourcesError;
 use weft_ledger::kv::KvError;
+use weft_protos::cause::Cause;
 use weft_runtime::{ChaincodeError, StateError};
 use weft_types::proposal::ProposalError;
 use weft_types::{SignError, SuiteError, Timestamp};
 use weft_validation::lifecycle::layout::LayoutError;
 
 use super::distribution::DistributionError;
-use crate::turns::wire;
 
 /// A proposal is refused.
 #[derive(Debug, thiserror::Error)]
@@ -33,7 +33,8 @@ pub enum EndorserError {
     #[error("too many bytes of results are being endorsed at this peer: {0}")]
     NoMemory(#[source] weft_base::shares::Exhausted),
     /// Its simulation was discarded, as it collides with another transaction. Only gateways see this.
-    #[error("the transaction has to wait for its keys")]
+    /// It names no key, as the key may be private. Gateways of 0.2.0 know this text.
+    #[error("the transaction collides with another one")]
     Collision,
     /// A gateway has delegated it, and this peer's answer would not be as good as the gateway's own.
     #[error("this peer declines the delegated proposal")]
@@ -97,14 +98,36 @@ pub enum EndorserError {
     Ledger(#[source] weft_ledger::BlockStoreError),
 }
 
+impl EndorserError {
+    /// Its kind, for the client.
+    #[must_use]
+    pub fn cause(&self) -> Cause {
+        match self {
+            Self::Collision => Cause::Collision,
+            Self::UnknownCreator { .. } | Self::Expired | Self::Denied { .. } | Self::Access(_) => {
+                Cause::Denied
+            }
+            Self::Proposal(_) | Self::Suite(_) => Cause::Invalid,
+            // A new proposal has another id and time.
+            Self::Time { .. }
+            | Self::Duplicate { .. }
+            | Self::Busy { .. }
+            | Self::NoMemory(_)
+            | Self::Declined
+            | Self::UnknownChannel { .. }
+            | Self::Ledger(_) => Cause::Unavailable,
+        }
+    }
+}
+
 impl From<EndorserError> for Status {
     /// Fabric answers all but overload with UNKNOWN.
     fn from(error: EndorserError) -> Self {
-        match error {
+        error.cause().stated_in(match error {
             EndorserError::Busy { .. } | EndorserError::NoMemory(_) => {
                 Self::resource_exhausted(error.to_string())
             }
-            EndorserError::Collision => wire::collision(),
+            EndorserError::Collision => Self::aborted(error.to_string()),
             EndorserError::Suite(error) => {
                 let mut status = Self::unknown(error.to_string());
                 let hash = MetadataValue::from_static(error.suite.hash_name());
@@ -112,7 +135,7 @@ impl From<EndorserError> for Status {
                 status
             }
             error => Self::unknown(error.to_string()),
-        }
+        })
     }
 }
 
@@ -158,6 +181,18 @@ pub enum RunError {
     /// The peer could not sign.
     #[error("endorsing with plugin failed: {0}")]
     Sign(#[source] SignError),
+}
+
+impl RunError {
+    /// Its kind, for the client.
+    #[must_use]
+    pub fn cause(&self) -> Cause {
+        match self {
+            Self::Undefined { .. } => Cause::NotInstalled,
+            Self::Simulation(error) => error.cause(),
+            _ => Cause::Unavailable,
+        }
+    }
 }
 
 /// A chaincode that cannot be called. The texts reach clients, who know Fabric's.

@@ -10,6 +10,7 @@ use weft_endorsing::acl::PEER_CHAINCODE_TO_CHAINCODE;
 use weft_endorsing::lifecycle::{Endorsable, development_id};
 use weft_endorsing::{listed, syscc};
 use weft_ledger::state::StateReader;
+use weft_protos::cause::Cause;
 use weft_protos::peer::{ChaincodeInput, Response, SignedProposal};
 use weft_runtime::{
     BlockingState, CollectionAccess, Host, HostError, LedgerState, StateAccess, Target,
@@ -205,13 +206,15 @@ impl Host for ProposalHost<'_> {
         if syscc::is_system(chaincode) {
             return Ok(Target::System);
         }
+        let refusal = |cause, error: &ResolveError| HostError { cause, message: error.to_string() };
         self.target(channel, chaincode, is_init, state).map_err(|source| match source {
             // Fabric's texts: those of initialization have no prefix.
-            ResolveError::NoInit(_)
-            | ResolveError::AlreadyInitialized(_)
-            | ResolveError::NotInitialized(_)
-            | ResolveError::Initialized(_)
-            | ResolveError::Initialize(_) => HostError::new(source.to_string()),
+            ResolveError::NoInit(_) => refusal(Cause::Invalid, &source),
+            ResolveError::AlreadyInitialized(_) => refusal(Cause::AlreadyInitialized, &source),
+            ResolveError::NotInitialized(_) => refusal(Cause::NotInitialized, &source),
+            ResolveError::Initialized(_) | ResolveError::Initialize(_) => {
+                HostError::new(source.to_string())
+            }
             source => HostError::new(format!(
                 "[channel {channel}] failed to get chaincode container info for {chaincode}: {source}"
             )),
@@ -228,7 +231,7 @@ impl Host for ProposalHost<'_> {
         let bundle = channel.bundle();
         let (acl, creator, now) = (&self.parts.acl, &self.admitted.creator, self.admitted.now);
         let allowed = acl.check_authenticated(&bundle, PEER_CHAINCODE_TO_CHAINCODE, creator, now);
-        allowed.map_err(|e| HostError::new(e.to_string()))
+        allowed.map_err(|denied| HostError { cause: Cause::Denied, message: denied.to_string() })
     }
 
     fn hold(&self, bytes: usize) -> Result<(), HostError> {
@@ -277,7 +280,7 @@ impl Host for ProposalHost<'_> {
             now: self.admitted.now,
         };
         let proposed = &self.admitted.proposal.chaincode;
-        Ok(self.parts.system.invoke_by_contract(call, proposed, state).await)
+        Ok(self.parts.system.invoke_by_contract(call, proposed, state).await.response)
     }
 
     fn key_level_endorsement(&self, channel: &str) -> bool {

@@ -19,6 +19,8 @@
 //! | the chaincode answers with status 500 and more | its response and the simulation's results, not endorsed |
 //! | too many concurrent proposals | an error, RESOURCE_EXHAUSTED |
 //!
+//! Every failure states its [`Cause`].
+//!
 //! A proposal without a channel is for the peer as a whole; its response is never endorsed.
 //!
 //! # Where this differs from Fabric
@@ -53,6 +55,7 @@ use weft_blocking::{blocking, reading};
 use weft_committer::Channel;
 use weft_committer::private::{Push, transient};
 use weft_endorsing::syscc;
+use weft_protos::cause::Cause;
 use weft_protos::peer::{ChaincodeId, ProposalResponse, Response, SignedProposal};
 use weft_protos::rwset::TxPvtReadWriteSet;
 use weft_rpc::budget::counted;
@@ -216,7 +219,7 @@ impl Endorser {
                 Ok(answer)
             }
             Err(EndorserError::UnknownChannel { channel }) => {
-                Ok(failure(format!("channel '{channel}' not found")))
+                Ok(failure(Cause::Unavailable, format!("channel '{channel}' not found")))
             }
             Err(error) => Err(refused(error)),
         }
@@ -266,7 +269,7 @@ impl Endorser {
         Some(answer.unwrap_or_else(|failed| {
             let tx_id = &admitted.proposal.tx_id;
             tracing::warn!(channel, chaincode, %tx_id, reason = %failed, "failed to endorse");
-            failure(failed.to_string())
+            failure(failed.cause(), failed.to_string())
         }))
     }
 
@@ -309,14 +312,13 @@ impl Endorser {
     }
 
     async fn endorse(&self, admitted: &Admitted, run: Run) -> Result<ProposalResponse, RunError> {
-        if admitted.channel.is_none() {
-            return Ok(ProposalResponse { response: Some(run.response), ..Default::default() });
-        }
         let status = run.response.status;
-        if (ERROR_THRESHOLD..ERROR).contains(&status) {
-            return Ok(ProposalResponse { response: Some(run.response), ..Default::default() });
-        }
         let endorsed = status < ERROR_THRESHOLD;
+        let cause = if endorsed { Cause::Unstated } else { run.cause }.into();
+        if admitted.channel.is_none() || (ERROR_THRESHOLD..ERROR).contains(&status) {
+            let response = Some(run.response);
+            return Ok(ProposalResponse { response, cause, ..Default::default() });
+        }
         if let (true, Some(channel), Some(values)) =
             (endorsed, &admitted.channel, &run.results.private)
         {
@@ -345,6 +347,7 @@ impl Endorser {
             false => ProposalResponse {
                 response: Some(simulation.response.clone()),
                 payload: proposal::response_payload(&admitted.proposal.proposal_hash, simulation),
+                cause,
                 ..ProposalResponse::default()
             },
         };
@@ -411,7 +414,7 @@ fn marked(admitted: &Admitted, response: ProposalResponse) -> ProposalResponse {
 }
 
 /// A response without an endorsement, with the cause.
-fn failure(message: String) -> ProposalResponse {
+fn failure(cause: Cause, message: String) -> ProposalResponse {
     let response = Response { status: ERROR, message, payload: Bytes::new() };
-    ProposalResponse { response: Some(response), ..ProposalResponse::default() }
+    ProposalResponse { response: Some(response), cause: cause.into(), ..Default::default() }
 }

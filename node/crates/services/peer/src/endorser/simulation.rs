@@ -8,6 +8,7 @@ use weft_endorsing::{interest, syscc};
 use weft_ledger::SimulationResults;
 use weft_ledger::rwset::TxRwSet;
 use weft_ledger::state::{KvState, StateReader};
+use weft_protos::cause::Cause;
 use weft_protos::peer::{ChaincodeEvent, ChaincodeInterest, Response};
 use weft_runtime::{Call, ExecuteError, LedgerState, Outcome, Streams};
 
@@ -17,7 +18,7 @@ use super::error::{ResolveError, RunError};
 use super::host::ProposalHost;
 use super::parts::EndorserParts;
 use super::results::ResultMemory;
-use crate::syscc::SystemCall;
+use crate::syscc::{Reply, SystemCall};
 
 /// From this status on a chaincode's response is an error, and is not endorsed.
 pub const ERROR_THRESHOLD: i32 = 400;
@@ -28,6 +29,8 @@ const MAX_RERUNS: u32 = 2;
 /// The result of a chaincode's execution.
 pub(super) struct Run {
     pub response: Response,
+    /// Why, if the response is an error.
+    pub cause: Cause,
     pub event: Option<ChaincodeEvent>,
     pub results: SimulationResults,
     /// The same, parsed; empty for system chaincodes, which take no turns.
@@ -91,7 +94,7 @@ impl EndorserParts {
             creator: &admitted.creator,
             now: admitted.now,
         };
-        let response = self.system.invoke(call, state.as_mut()).await;
+        let Reply { response, cause } = self.system.invoke(call, state.as_mut()).await;
         let finished = match state {
             // The reads and writes of a failed call are dropped.
             Some(state) if response.status < ERROR_THRESHOLD => {
@@ -109,6 +112,7 @@ impl EndorserParts {
         let version = syscc::VERSION.to_owned();
         Ok(Run {
             response,
+            cause,
             event: None,
             results,
             rwset: TxRwSet::default(),
@@ -202,7 +206,8 @@ fn concluded(
         false => Vec::new(),
     };
     let snapshot = admitted.is_dry_run.then_some(snapshot);
-    Ok(Run { response, event, results, rwset, pushes, interest, version, streams, snapshot })
+    let cause = Cause::Contract;
+    Ok(Run { response, cause, event, results, rwset, pushes, interest, version, streams, snapshot })
 }
 
 /// The private writes for other members, by the definitions in the simulation's snapshot.

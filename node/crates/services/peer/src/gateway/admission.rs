@@ -9,6 +9,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use tonic::{Request, Status};
 use weft_msp::SignedBy;
+use weft_protos::cause::Cause;
 use weft_protos::common::{Envelope, Header};
 use weft_protos::ext::decode_bounded;
 use weft_protos::peer::{Proposal, SignedProposal};
@@ -82,9 +83,9 @@ impl Inner {
             return Ok(None);
         };
         let bundle = channel.bundle();
-        bundle
-            .check_suite(header)
-            .map_err(|error| Status::failed_precondition(error.to_string()))?;
+        bundle.check_suite(header).map_err(|error| {
+            Cause::Invalid.stated_in(Status::failed_precondition(error.to_string()))
+        })?;
         let creator = bundle.msps().deserialize_identity(header.creator()).ok();
         let Some(creator) = creator.filter(|creator| creator.validate(clock::now()).is_ok()) else {
             return Ok(None);

@@ -19,6 +19,7 @@ use weft_ledger::kv::column::{HashKey, STATE_HASHES};
 use weft_ledger::private::current_value;
 use weft_ledger::rwset::CollectionRwSet;
 use weft_ledger::{Ledger, Version};
+use weft_protos::cause::Cause;
 use weft_protos::ext::decode;
 use weft_protos::kvrwset::KvrwSet;
 use weft_protos::peer::ProposalResponse;
@@ -81,11 +82,11 @@ pub(super) async fn check(
 }
 
 fn refusal(disclosure: Disclosure) -> Status {
-    Status::invalid_argument(format!(
+    Cause::Disclosure.stated_in(Status::invalid_argument(format!(
         "the transaction would publish private data to the whole channel: {disclosure}. To read a \
          value, query (evaluate) the function. If it reveals values on purpose, name it in the \
          peer's setting gateway.revealingFunctions"
-    ))
+    )))
 }
 
 /// The last block that has written a value which the transaction reads from the collections of `read`.

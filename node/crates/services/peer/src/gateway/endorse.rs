@@ -11,11 +11,12 @@ use tokio::time::{Instant, sleep};
 use tonic::{Code, Status};
 use weft_blocking::reading;
 use weft_committer::Channel;
-use weft_endorsing::discovery::analysis::Descriptor;
+use weft_endorsing::discovery::analysis::{AnalysisError, Descriptor};
 use weft_endorsing::gossip::table::Member;
 use weft_endorsing::plan::{Plan, Step};
 use weft_endorsing::request::{Call, RequestError};
 use weft_endorsing::syscc;
+use weft_protos::cause::Cause;
 use weft_protos::common::Envelope;
 use weft_protos::gateway::{EndorseRequest, EndorseResponse, ErrorDetail};
 use weft_protos::peer::{ChaincodeCall, ChaincodeInterest, ProposalResponse};
@@ -24,7 +25,7 @@ use weft_types::transaction::assemble;
 
 use super::deadline;
 use super::disclosure;
-use super::error::with_details;
+use super::error::with_causes;
 use super::inner::Inner;
 use super::mismatch;
 use super::propose::{Proposed, detail};
@@ -54,16 +55,16 @@ struct Round {
 impl Round {
     /// The error of a round that has too few endorsements. Applications compare the details with
     /// Fabric's texts, so the differences between answers go below the message.
-    async fn failure(&self, channel: &Channel, details: &[ErrorDetail]) -> Status {
+    async fn failure(&self, channel: &Channel, details: &[(Cause, ErrorDetail)]) -> Status {
         if self.dissents.is_empty() {
-            return with_details(Code::Aborted, NOT_ENOUGH, details);
+            return with_causes(Code::Aborted, NOT_ENOUGH, details);
         }
         let answers = self.responses.iter().chain(&self.dissents);
         let answers: Vec<_> = answers
             .filter_map(|(index, response)| Some((self.peers.get(*index)?, response)))
             .collect();
         let report = mismatch::report(channel, &answers).await;
-        with_details(Code::Aborted, format!("{NOT_ENOUGH}\n{report}"), details)
+        with_causes(Code::Aborted, format!("{NOT_ENOUGH}\n{report}"), details)
     }
 }
 
@@ -225,10 +226,12 @@ impl Inner {
             Ok(first) => return Ok(first),
             Err(failures) => failures,
         };
-        let details: Vec<_> =
-            failures.iter().map(|(peer, failure)| detail(peer, failure.message.clone())).collect();
+        let details: Vec<_> = failures
+            .iter()
+            .map(|(peer, failure)| detail(peer, failure.cause, &failure.message))
+            .collect();
         let message = "failed to endorse transaction, see attached details for more info";
-        Err(with_details(Code::Aborted, message, &details))
+        Err(with_causes(Code::Aborted, message, &details))
     }
 
     async fn describe(
@@ -239,9 +242,15 @@ impl Inner {
         // Definitions are read from the state.
         let described = reading(|| self.deps.endorsers.describe(channel, interest)).await;
         described.map_err(|error| {
-            Status::failed_precondition(format!(
+            let cause = match error {
+                AnalysisError::NoChaincode { .. }
+                | AnalysisError::NoCollection { .. }
+                | AnalysisError::Unsatisfiable => Cause::Invalid,
+                _ => Cause::Unavailable,
+            };
+            cause.stated_in(Status::failed_precondition(format!(
                 "no combination of peers can be derived which satisfy the endorsement policy: {error}"
-            ))
+            )))
         })
     }
 
@@ -285,10 +294,10 @@ impl Inner {
         }
         match self.describe(channel, &careful).await {
             Err(_) if !protected.is_empty() && self.describe(channel, interest).await.is_ok() => {
-                Err(Status::failed_precondition(format!(
+                Err(Cause::Invalid.stated_in(Status::failed_precondition(format!(
                     "requires endorsement from organisation(s) that are not in the distribution policy of the private data collection(s): [{}]; retry specifying trusted endorsing organizations to protect transient data",
                     protected.join(" ")
-                )))
+                ))))
             }
             result => result,
         }
@@ -303,7 +312,7 @@ impl Inner {
         proposal: Proposed<'_>,
     ) -> Result<Vec<ProposalResponse>, Status> {
         let mut expected = round.responses.values().next().map(|first| first.payload.clone());
-        let mut details: Vec<ErrorDetail> = Vec::new();
+        let mut details = Vec::new();
         let mut asked = FuturesUnordered::new();
         let mut due: BTreeMap<usize, Instant> = BTreeMap::new();
         let own = proposal.turn.and(round.peers.iter().position(|peer| peer.is_self));
@@ -350,11 +359,11 @@ impl Inner {
                 return Err(Box::pin(round.failure(channel, &details)).await);
             };
             if proposal.ends_attempt(&mut asked).await {
-                return Err(with_details(Code::Aborted, NOT_ENOUGH, &details));
+                return Err(with_causes(Code::Aborted, NOT_ENOUGH, &details));
             }
             due.remove(&index);
             stand_ins.retain(|peer| *peer != index);
-            let failed = match answer {
+            let (cause, failed) = match answer {
                 Ok(response) => {
                     let expected = expected.get_or_insert_with(|| response.payload.clone());
                     if *expected == response.payload {
@@ -365,12 +374,12 @@ impl Inner {
                     if round.dissents.len() < MAX_DISSENTS {
                         round.dissents.insert(index, response);
                     }
-                    MISMATCH.to_owned()
+                    (Cause::Mismatch, MISMATCH.to_owned())
                 }
-                Err(failure) => failure.message,
+                Err(failure) => (failure.cause, failure.message),
             };
             tracing::debug!(endpoint = %peer.endpoint, reason = %failed, "a peer did not endorse");
-            details.push(detail(&peer, failed));
+            details.push(detail(&peer, cause, &failed));
             round.plan.failed(index);
         }
     }

@@ -3,6 +3,7 @@
 
 use prost::Message as _;
 use tonic::{Code, Status};
+use weft_protos::cause::{self, Cause};
 use weft_protos::gateway::ErrorDetail;
 
 /// `google.rpc.Status`, which travels in the trailer `grpc-status-details-bin`.
@@ -40,6 +41,24 @@ pub fn with_details(code: Code, message: impl Into<String>, details: &[ErrorDeta
     }
     let status = RpcStatus { code: code.into(), message: message.clone(), details: packed };
     Status::with_details(code, message, status.encode_to_vec().into())
+}
+
+/// The same for the failures of endorsers, each with its cause.
+pub(super) fn with_causes(
+    code: Code,
+    message: impl Into<String>,
+    failures: &[(Cause, ErrorDetail)],
+) -> Status {
+    let details = Vec::from_iter(failures.iter().map(|(_, detail)| detail.clone()));
+    let mut status = with_details(code, message, &details);
+    let causes = failures.iter().map(|(cause, _)| *cause);
+    cause::state(status.metadata_mut(), [Cause::Unavailable].into_iter().chain(causes));
+    status
+}
+
+/// The status with the cause that its code implies, unless it has one.
+pub(super) fn stated(status: Status) -> Status {
+    Cause::of_code(status.code()).stated_in(status)
 }
 
 fn shortened(detail: &ErrorDetail) -> ErrorDetail {

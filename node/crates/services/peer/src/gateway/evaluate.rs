@@ -6,11 +6,12 @@ use bytes::Bytes;
 use tonic::{Code, Status};
 use weft_endorsing::gossip::table::Member;
 use weft_endorsing::request::Call;
+use weft_protos::cause::Cause;
 use weft_protos::ext::{DecodeError, decode};
 use weft_protos::gateway::{EvaluateRequest, EvaluateResponse};
 use weft_protos::peer::{ChaincodeAction, ProposalResponse, ProposalResponsePayload};
 
-use super::error::with_details;
+use super::error::with_causes;
 use super::inner::Inner;
 use super::propose::{Proposed, detail};
 use super::selection::Candidates;
@@ -35,12 +36,12 @@ impl Inner {
                 "no peers available to evaluate chaincode {} in channel {}",
                 call.chaincode, call.channel
             );
-            Status::failed_precondition(match protect {
+            Cause::NotInstalled.stated_in(Status::failed_precondition(match protect {
                 true => format!(
                     "no endorsers found in the gateway's organization; retry specifying target organization(s) to protect transient data: {none}"
                 ),
                 false => none,
-            })
+            }))
         })?;
         let proposal = Proposed { signed: &proposal, turn: None, may_delegate: true };
         let answer =
@@ -57,9 +58,11 @@ impl Inner {
             None => "failed to evaluate transaction, see attached details for more info".to_owned(),
         };
         let code = last.map_or(Code::Unavailable, |failure| failure.code);
-        let details: Vec<_> =
-            failures.iter().map(|(peer, failure)| detail(peer, failure.message.clone())).collect();
-        Err(with_details(code, message, &details))
+        let details: Vec<_> = failures
+            .iter()
+            .map(|(peer, failure)| detail(peer, failure.cause, &failure.message))
+            .collect();
+        Err(with_causes(code, message, &details))
     }
 
     /// The peers to call, by height, those of this peer's organization first.

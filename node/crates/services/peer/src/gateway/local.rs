@@ -1,5 +1,6 @@
 //! This peer's endorser, as the gateway calls it.
 
+use weft_protos::cause::Cause;
 use weft_protos::peer::{ProposalResponse, SignedProposal};
 
 use crate::endorser::{Endorser, EndorserError};
@@ -23,6 +24,8 @@ pub trait LocalEndorser: Send + Sync + 'static {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LocalRefusal {
     /// Why.
+    pub cause: Cause,
+    /// The same in words.
     pub message: String,
     /// Whether another peer may accept it.
     pub retry: bool,
@@ -40,6 +43,7 @@ impl LocalEndorser for Endorser {
                 error,
                 EndorserError::Busy { .. } | EndorserError::NoMemory(_) | EndorserError::Ledger(_)
             ),
+            cause: error.cause(),
             message: error.to_string(),
         })
     }

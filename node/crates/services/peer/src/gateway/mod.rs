@@ -42,7 +42,6 @@ mod events;
 pub mod health;
 pub mod hedge;
 mod inner;
-mod lacking;
 mod load;
 mod local;
 mod mismatch;

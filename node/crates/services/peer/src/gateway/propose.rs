@@ -10,18 +10,22 @@ use tokio::time::{Instant, timeout};
 use tonic::{Code, Request};
 use weft_committer::Channel;
 use weft_endorsing::gossip::table::Member;
+use weft_endorsing::syscc;
+use weft_protos::cause::Cause;
+use weft_protos::ext::decode;
 use weft_protos::gateway::ErrorDetail;
 use weft_protos::peer::endorser_client::EndorserClient;
-use weft_protos::peer::{ProposalResponse, SignedProposal};
+use weft_protos::peer::{
+    ChaincodeAction, ProposalResponse, ProposalResponsePayload, SignedProposal,
+};
 
 use super::deadline;
 use super::error::describe;
 use super::hedge::{Race, Step};
 use super::inner::Inner;
-use super::lacking::is_lack;
 use super::local::LocalRefusal;
 use crate::endorser::seen;
-use crate::turns::{Turn, wire};
+use crate::turns::Turn;
 
 /// Longest wait for the other endorsers of a discarded simulation.
 const DRAIN_WAIT: Duration = Duration::from_secs(2);
@@ -52,6 +56,8 @@ impl Proposed<'_> {
 pub struct Failure {
     /// The code for the client.
     pub code: Code,
+    /// Its kind.
+    pub cause: Cause,
     /// The peer's message.
     pub message: String,
     /// Whether another peer may succeed.
@@ -74,13 +80,31 @@ pub(super) fn endorsement(response: ProposalResponse) -> Result<ProposalResponse
         // The peer's own error, not the chaincode's.
         return Err(Failure {
             code: Code::Aborted,
+            cause: Cause::read(response.cause, message, Cause::Unavailable),
             message: message.to_owned(),
             retry: true,
             is_lack: false,
         });
     }
+    // A contract chooses its text, so that never counts.
+    let cause = match is_of_system(&response) {
+        true => Cause::read(response.cause, message, Cause::Contract),
+        false => Cause::Contract,
+    };
+    let is_lack = response.ledger_is_incomplete || cause == Cause::Lacking;
     let message = format!("chaincode response {status}, {message}");
-    Err(Failure { code: Code::Unknown, message, retry: false, is_lack: is_lack(&response) })
+    Err(Failure { code: Code::Unknown, cause, message, retry: false, is_lack })
+}
+
+/// The peer, not the contract, writes the chaincode's name into the payload.
+fn is_of_system(response: &ProposalResponse) -> bool {
+    let name = || {
+        let payload: ProposalResponsePayload =
+            decode("proposal response payload", response.payload.clone()).ok()?;
+        let action: ChaincodeAction = decode("chaincode action", payload.extension).ok()?;
+        Some(action.chaincode_id?.name)
+    };
+    name().is_some_and(|name| syscc::is_system(&name))
 }
 
 impl Inner {
@@ -213,9 +237,10 @@ impl Inner {
     async fn propose_here(&self, proposal: Proposed<'_>) -> Result<ProposalResponse, Failure> {
         match self.deps.endorser.process(proposal.signed.clone(), proposal.turn).await {
             Ok(response) => endorsement(response),
-            Err(LocalRefusal { message, retry: true }) => Err(unavailable(message)),
-            Err(LocalRefusal { message, retry: false }) => Err(Failure {
+            Err(LocalRefusal { message, retry: true, .. }) => Err(unavailable(message)),
+            Err(LocalRefusal { cause, message, retry: false }) => Err(Failure {
                 code: Code::FailedPrecondition,
+                cause,
                 message,
                 retry: false,
                 is_lack: false,
@@ -244,10 +269,11 @@ impl Inner {
             Ok(response) => Ok(endorsement(response.into_inner())),
             // Only a status that this side made has a source.
             Err(status) if status.source().is_none() => {
-                if let Some(turn) = waiter.filter(|_| wire::is_collision(&status)) {
+                let cause = Cause::of_status(&status);
+                if let Some(turn) = waiter.filter(|_| cause == Cause::Collision) {
                     turn.on_refused().await;
                 }
-                Ok(Err(unavailable(describe(&status))))
+                Ok(Err(Failure { cause, ..unavailable(describe(&status)) }))
             }
             Err(status) => Err(describe(&status)),
         }
@@ -275,14 +301,13 @@ fn late(limit: Duration) -> String {
 }
 
 fn unavailable(message: String) -> Failure {
-    Failure { code: Code::Unavailable, message, retry: true, is_lack: false }
+    let cause = Cause::Unavailable;
+    Failure { code: Code::Unavailable, cause, message, retry: true, is_lack: false }
 }
 
 /// The failure of a peer, for the client.
-pub(super) fn detail(peer: &Arc<Member>, message: impl Into<String>) -> ErrorDetail {
-    ErrorDetail {
-        address: peer.endpoint.clone(),
-        msp_id: peer.identity.claimed_msp_id().to_string(),
-        message: message.into(),
-    }
+pub(super) fn detail(peer: &Member, cause: Cause, message: &str) -> (Cause, ErrorDetail) {
+    let address = peer.endpoint.clone();
+    let msp_id = peer.identity.claimed_msp_id().to_string();
+    (cause, ErrorDetail { address, msp_id, message: message.to_owned() })
 }

@@ -18,6 +18,7 @@ use weft_rpc::probe::Prober;
 use weft_types::ParsedHeader;
 
 use super::admission::Admission;
+use super::error::stated;
 use super::events::EventStream;
 use super::inner::{Deps, Inner, Options};
 use super::relay;
@@ -82,7 +83,7 @@ impl gateway_server::Gateway for Gateway {
         let channel = &request.channel_id;
         let is_counted = signer.is_some() && self.inner.deps.channels.get_str(channel).is_some();
         let _endorsing = is_counted.then(|| self.inner.traffic.begin_endorsement(channel));
-        Ok(Response::new(self.inner.endorse(request, budget, deadline).await?))
+        self.inner.endorse(request, budget, deadline).await.map(Response::new).map_err(stated)
     }
 
     async fn submit(
@@ -119,7 +120,7 @@ impl gateway_server::Gateway for Gateway {
         let proposal = request.get_ref().proposed_transaction.as_ref();
         let signer = self.inner.proposer(proposal).await?;
         let _slot = admission.slot(signer.as_ref())?;
-        self.inner.evaluate(request.into_inner()).await.map(Response::new)
+        self.inner.evaluate(request.into_inner()).await.map(Response::new).map_err(stated)
     }
 
     async fn chaincode_events(

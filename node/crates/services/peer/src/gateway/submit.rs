@@ -24,10 +24,10 @@ use tokio::time::{Instant, timeout, timeout_at};
 use tonic::{Code, Status};
 use weft_committer::Channel;
 use weft_config::Bundle;
+use weft_protos::cause::Cause;
 use weft_protos::common::{self, Envelope};
 use weft_protos::gateway::{ErrorDetail, SubmitRequest, SubmitResponse};
 use weft_protos::orderer::BroadcastResponse;
-use weft_types::broadcast::lacks_channel;
 
 use super::accepted::Transaction;
 use super::age;
@@ -42,9 +42,6 @@ const ANSWER: Duration = Duration::from_millis(100);
 
 /// A transaction is not late while it could be travelling at this rate: its copy would share the link.
 const BYTES_PER_MS: usize = 1000;
-
-/// The answer of a BFT orderer that has the transaction already.
-const ALREADY_THERE: &str = "failed to submit request: request already exists";
 
 /// One pass over the orderers with one transaction.
 struct Round<'a> {
@@ -320,7 +317,9 @@ impl Inner {
 
     async fn attempt_bft(&self, orderer: &Orderer, envelope: &Envelope) -> Result<(), ErrorDetail> {
         match self.broadcasters.send(&orderer.endpoint, envelope.clone()).await {
-            Ok(answer) if is_success(&answer) || answer.info == ALREADY_THERE => Ok(()),
+            Ok(answer) if is_success(&answer) || cause(&answer) == Cause::AlreadySubmitted => {
+                Ok(())
+            }
             Ok(answer) => Err(orderer.detail(unsuccessful(&answer))),
             Err(error) => Err(orderer.detail(error.to_string())),
         }
@@ -343,14 +342,18 @@ impl Inner {
         let text = unsuccessful(&answer);
         tracing::debug!(orderer = %orderer.endpoint.address, reason = %text, "an orderer refused");
         // An orderer that lacks the channel at present is at fault, not the transaction.
-        let missing =
-            answer.status == i32::from(common::Status::NotFound) || lacks_channel(&answer.info);
+        let missing = answer.status == i32::from(common::Status::NotFound)
+            || cause(&answer) == Cause::UnknownChannel;
         if (400..500).contains(&answer.status) && !missing {
             return Attempt::Refused(Status::aborted(text));
         }
         let transient = answer.status == i32::from(common::Status::ServiceUnavailable);
         Attempt::Failed { detail: orderer.detail(text), transient }
     }
+}
+
+fn cause(answer: &BroadcastResponse) -> Cause {
+    Cause::read(answer.cause, &answer.info, Cause::Unavailable)
 }
 
 fn is_success(answer: &BroadcastResponse) -> bool {

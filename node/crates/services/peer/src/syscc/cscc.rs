@@ -9,12 +9,13 @@ use weft_protos::inspection::HotKeys;
 use weft_protos::names::{
     DELETE_SNAPSHOT, DROP_INDEX, GET_HOT_KEYS, GET_SNAPSHOT_JOIN, JOIN_FROM_PEER,
 };
-use weft_protos::peer::{ChannelInfo, ChannelQueryResponse, Response};
+use weft_protos::peer::{ChannelInfo, ChannelQueryResponse};
 
-use super::{Named, SystemCall, SystemChaincodes, error, success};
+use super::reply::{Failure, Reply, error, no_function, success};
+use super::{Named, SystemCall, SystemChaincodes};
 
 impl SystemChaincodes {
-    pub(super) async fn cscc(&self, call: &SystemCall<'_>) -> Response {
+    pub(super) async fn cscc(&self, call: &SystemCall<'_>) -> Reply {
         let function = call.function().into_owned();
         let alone = matches!(function.as_str(), "GetChannels" | "JoinBySnapshotStatus");
         if call.args.is_empty() || (!alone && call.args.len() < 2) {
@@ -31,13 +32,16 @@ impl SystemChaincodes {
             | JOIN_FROM_PEER
             | GET_SNAPSHOT_JOIN
             | DELETE_SNAPSHOT => self.manage_snapshots(call).await.map_or_else(error, success),
-            _ => error(format!("Requested function {function} not found.")),
+            _ => no_function(&function),
         }
     }
 
-    async fn join_chain(&self, call: &SystemCall<'_>) -> Response {
+    async fn join_chain(&self, call: &SystemCall<'_>) -> Reply {
         if let Err(denied) = self.check(call, None) {
-            return error(format!("access denied for [JoinChain]: [{denied}]"));
+            return error(Failure::denied(
+                &denied,
+                format!("access denied for [JoinChain]: [{denied}]"),
+            ));
         }
         let genesis = call.args.get(1).cloned().unwrap_or_default();
         let genesis: Block = match decode("genesis block", genesis) {
@@ -58,7 +62,7 @@ impl SystemChaincodes {
     }
 
     /// Answers with the configuration, or with its block if the peer has that.
-    async fn config(&self, call: &SystemCall<'_>) -> Response {
+    async fn config(&self, call: &SystemCall<'_>) -> Reply {
         let (function, name) = (call.function(), call.text(1).unwrap_or_default());
         if name.is_empty() {
             return error("empty channel name provided");
@@ -67,7 +71,10 @@ impl SystemChaincodes {
             return error(format!("Unknown channel ID, {name}"));
         };
         if let Err(denied) = self.check(call, Some(&bundle)) {
-            return error(format!("access denied for [{function}][{name}]: {denied}"));
+            return error(Failure::denied(
+                &denied,
+                format!("access denied for [{function}][{name}]: {denied}"),
+            ));
         }
         if function == "GetChannelConfig" {
             return success(bundle.config().encode_to_vec());
@@ -80,9 +87,10 @@ impl SystemChaincodes {
     }
 
     /// For the peer's administrators: the keys may be of transactions that never reach a block.
-    fn hot_keys(&self, call: &SystemCall<'_>) -> Response {
-        if self.check_resource(call, "cscc/JoinChain", None).is_err() {
-            return error("access denied: only the peer's administrators may list hot keys");
+    fn hot_keys(&self, call: &SystemCall<'_>) -> Reply {
+        if let Err(denied) = self.check_resource(call, "cscc/JoinChain", None) {
+            let message = "access denied: only the peer's administrators may list hot keys";
+            return error(Failure::denied(&denied, message.to_owned()));
         }
         let name = call.text(1).unwrap_or_default();
         let Some(channel) = self.channels.get_str(&name) else {
@@ -94,9 +102,12 @@ impl SystemChaincodes {
         success(HotKeys { keys: scheduler.hot_keys(&channel) }.encode_to_vec())
     }
 
-    fn channels(&self, call: &SystemCall<'_>) -> Response {
+    fn channels(&self, call: &SystemCall<'_>) -> Reply {
         if let Err(denied) = self.check(call, None) {
-            return error(format!("access denied for [GetChannels]: {denied}"));
+            return error(Failure::denied(
+                &denied,
+                format!("access denied for [GetChannels]: {denied}"),
+            ));
         }
         // Failed channels are included: the peer has joined them.
         let channels = self.channels.names().into_iter();

@@ -8,17 +8,20 @@ use weft_ledger::indexes::Keyspace;
 use weft_protos::ext::decode_bounded;
 use weft_protos::inspection::{DropIndexResult, IndexName};
 use weft_protos::names::DROP_INDEX;
-use weft_protos::peer::Response;
 
-use super::{Named, SystemCall, SystemChaincodes, error, success};
+use super::reply::{Failure, Reply, error, success};
+use super::{Named, SystemCall, SystemChaincodes};
 
 impl SystemChaincodes {
     /// For the peer's administrators, whatever the channel's ACLs say: it changes what the peer
     /// endorses.
-    pub(super) async fn drop_index(&self, call: &SystemCall<'_>) -> Response {
+    pub(super) async fn drop_index(&self, call: &SystemCall<'_>) -> Reply {
         if let Err(denied) = self.check_resource(call, "cscc/JoinChain", None) {
-            return error(format!(
-                "access denied for [{DROP_INDEX}], which is for the peer's administrators: [{denied}]"
+            return error(Failure::denied(
+                &denied,
+                format!(
+                    "access denied for [{DROP_INDEX}], which is for the peer's administrators: [{denied}]"
+                ),
             ));
         }
         let [_, _, argument] = call.args else {
@@ -35,7 +38,7 @@ impl SystemChaincodes {
         stored.run(|channel| wait(|| self.drop_leftover(channel, &index))).await
     }
 
-    fn drop_leftover(&self, channel: &Channel, index: &IndexName) -> Response {
+    fn drop_leftover(&self, channel: &Channel, index: &IndexName) -> Reply {
         let IndexName { chaincode, collection, design_document, name } = index;
         // Just after a restart or an upgrade, the ledger does not know the package yet.
         self.installed.prepare_indexes(channel, chaincode);

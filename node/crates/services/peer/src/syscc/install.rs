@@ -9,6 +9,7 @@ use tokio_util::sync::CancellationToken;
 use weft_blocking::blocking;
 use weft_committer::{Channel, Channels};
 use weft_endorsing::lifecycle::{Sources, SourcesError};
+use weft_protos::cause::Cause;
 use weft_protos::lifecycle::query_installed_chaincode_result::{Chaincode, References};
 use weft_protos::lifecycle::query_installed_chaincodes_result as list;
 use weft_protos::lifecycle::{
@@ -53,12 +54,24 @@ pub enum InstallError {
     /// The package is not installed.
     #[error("could not find chaincode with package id '{0}'")]
     NotInstalled(String),
-    /// A channel or a package cannot be read. The operator knows the message's first words.
+    /// A channel or a package cannot be read.
     #[error("could not list the packages: {0} cannot be read")]
     Unlisted(String),
     /// The peer is shutting down.
     #[error("the peer is shutting down")]
     ShuttingDown,
+}
+
+impl InstallError {
+    pub(super) fn cause(&self) -> Cause {
+        match self {
+            Self::Install(weft_runtime::InstallError::AlreadyInstalled(_)) => {
+                Cause::AlreadyInstalled
+            }
+            Self::Unlisted(_) | Self::ShuttingDown => Cause::Unavailable,
+            _ => Cause::Contract,
+        }
+    }
 }
 
 /// The functions of `_lifecycle` for the peer as a whole.

@@ -4,12 +4,14 @@
 use prost::Message;
 use weft_blocking::Blocking;
 use weft_endorsing::lifecycle::{ChannelCall, FunctionError};
+use weft_protos::cause::Cause;
 use weft_protos::ext::decode;
 use weft_protos::peer::Response;
 use weft_runtime::{BlockingState, LedgerState};
 
 use super::install::InstallError;
-use super::{SystemCall, SystemChaincodes, error, success};
+use super::reply::{Failure, Reply, error, success};
+use super::{SystemCall, SystemChaincodes};
 
 /// The functions that contracts may call: those that only read, and public definitions alone.
 const BY_CONTRACTS: [&str; 3] =
@@ -53,7 +55,7 @@ impl SystemChaincodes {
         &self,
         call: &SystemCall<'_>,
         state: Option<&mut Blocking<LedgerState>>,
-    ) -> Response {
+    ) -> Reply {
         if let Err(refused) = self.admit(call) {
             return error(refused);
         }
@@ -70,7 +72,7 @@ impl SystemChaincodes {
         &self,
         call: &SystemCall<'_>,
         state: &mut BlockingState,
-    ) -> Response {
+    ) -> Reply {
         if let Err(refused) = self.admit(call) {
             return error(refused);
         }
@@ -89,14 +91,15 @@ impl SystemChaincodes {
     }
 
     /// Checks the number of arguments, the channel's capability and the caller's access.
-    fn admit(&self, call: &SystemCall<'_>) -> Result<(), String> {
+    fn admit(&self, call: &SystemCall<'_>) -> Result<(), Failure> {
         match call.args.len() {
-            0 => return Err("lifecycle scc must be invoked with arguments".to_owned()),
+            0 => return Err("lifecycle scc must be invoked with arguments".into()),
             2 => {}
             count => {
                 return Err(format!(
                     "lifecycle scc operations require exactly two arguments but received {count}"
-                ));
+                )
+                .into());
             }
         }
         check_capability(call)?;
@@ -108,7 +111,9 @@ impl SystemChaincodes {
             _ => self.check(call, call.channel),
         };
         allowed.map_err(|denied| {
-            format!("Failed to authorize invocation due to failed ACL check: {denied}")
+            let message =
+                format!("Failed to authorize invocation due to failed ACL check: {denied}");
+            Failure::denied(&denied, message)
         })
     }
 
@@ -181,11 +186,17 @@ fn encode<M: Message>(result: Result<M, impl Into<Refused>>) -> Answer {
     result.map(|result| result.encode_to_vec()).map_err(Into::into)
 }
 
-fn respond(function: &str, answer: Answer) -> Response {
+fn respond(function: &str, answer: Answer) -> Reply {
+    let cause = match &answer {
+        Err(Refused::Unknown) => Cause::UnknownFunction,
+        Err(Refused::Install(error)) => error.cause(),
+        _ => Cause::Contract,
+    };
     let reason = match answer {
         Ok(payload) => return success(payload),
         Err(Refused::Function(e)) if e.is_not_found() => {
-            return Response { status: 404, message: e.to_string(), ..Response::default() };
+            let response = Response { status: 404, message: e.to_string(), ..Response::default() };
+            return Reply { response, cause };
         }
         Err(Refused::Function(e)) => e.to_string(),
         Err(Refused::Install(e)) => e.to_string(),
@@ -195,5 +206,6 @@ fn respond(function: &str, answer: Answer) -> Response {
             format!("a contract may call only {}", BY_CONTRACTS.join(", "))
         }
     };
-    error(format!("failed to invoke backing implementation of '{function}': {reason}"))
+    let message = format!("failed to invoke backing implementation of '{function}': {reason}");
+    error(Failure::new(cause, message))
 }

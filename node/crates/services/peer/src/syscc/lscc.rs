@@ -13,11 +13,13 @@ use bytes::Bytes;
 use prost::Message;
 use weft_base::report;
 use weft_config::Bundle;
+use weft_protos::cause::Cause;
 use weft_protos::common::SignaturePolicyEnvelope;
-use weft_protos::peer::{ChaincodeData, ChaincodeInfo, ChaincodeQueryResponse, Response};
+use weft_protos::peer::{ChaincodeData, ChaincodeInfo, ChaincodeQueryResponse};
 use weft_validation::lifecycle::{Definition, definition, definitions};
 
-use super::{Named, SystemCall, SystemChaincodes, error, success};
+use super::reply::{Failure, Reply, error, success};
+use super::{Named, SystemCall, SystemChaincodes};
 
 /// A function, under any of its names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -73,7 +75,7 @@ impl Function {
 }
 
 impl SystemChaincodes {
-    pub(super) async fn lscc(&self, call: &SystemCall<'_>) -> Response {
+    pub(super) async fn lscc(&self, call: &SystemCall<'_>) -> Reply {
         let (name, count) = (call.function(), call.args.len());
         let Some(function) = Function::named(&name).filter(|_| count > 0) else {
             return error(match count {
@@ -101,14 +103,10 @@ impl SystemChaincodes {
         }
     }
 
-    async fn on_channel(
-        &self,
-        call: &SystemCall<'_>,
-        function: Function,
-        channel: &str,
-    ) -> Response {
+    async fn on_channel(&self, call: &SystemCall<'_>, function: Function, channel: &str) -> Reply {
         let denied = |reason: String| {
-            error(format!("access denied for [{}][{channel}]: {reason}", call.function()))
+            let message = format!("access denied for [{}][{channel}]: {reason}", call.function());
+            error(Failure::new(Cause::Denied, message))
         };
         let Some(Named { bundle, stored }) = self.named(channel) else {
             return denied(format!("channel '{channel}' not found"));
@@ -131,9 +129,12 @@ impl SystemChaincodes {
     }
 
     /// The chaincodes that installed packages run, and the packages that run none, by their labels.
-    async fn installed_packages(&self, call: &SystemCall<'_>, function: Function) -> Response {
+    async fn installed_packages(&self, call: &SystemCall<'_>, function: Function) -> Reply {
         if let Err(denied) = self.check_resource(call, function.resource(), None) {
-            return error(format!("access denied for [{}]: {denied}", call.function()));
+            return error(Failure::denied(
+                &denied,
+                format!("access denied for [{}]: {denied}", call.function()),
+            ));
         }
         let mut all = BTreeMap::new();
         for package in self.installed.query_all().await.installed_chaincodes {

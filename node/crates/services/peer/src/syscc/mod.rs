@@ -18,6 +18,7 @@ mod lifecycle;
 mod lscc;
 mod old_builds;
 mod qscc;
+mod reply;
 mod snapshots;
 mod state;
 
@@ -30,7 +31,6 @@ use weft_config::Bundle;
 use weft_endorsing::syscc::{CSCC, LSCC, QSCC};
 use weft_msp::{Authenticated, CurrentIdentity};
 use weft_ops::report::Reporter;
-use weft_protos::peer::Response;
 use weft_rpc::connect::Connector;
 use weft_runtime::{BlockingState, LedgerState};
 use weft_types::Timestamp;
@@ -39,6 +39,8 @@ use weft_validation::lifecycle::NAMESPACE;
 use crate::turns::Scheduler;
 pub use install::{InstallError, Installed};
 pub use old_builds::OldBuilds;
+pub use reply::Reply;
+use reply::error;
 use weft_endorsing::acl::{Acl, AclError};
 
 /// The system chaincodes of a peer.
@@ -133,7 +135,7 @@ impl SystemChaincodes {
         &self,
         call: SystemCall<'_>,
         state: Option<&mut Blocking<LedgerState>>,
-    ) -> Response {
+    ) -> Reply {
         match call.chaincode {
             CSCC => self.cscc(&call).await,
             QSCC => self.qscc(&call).await,
@@ -150,7 +152,7 @@ impl SystemChaincodes {
         call: SystemCall<'_>,
         proposed: &str,
         state: &mut BlockingState,
-    ) -> Response {
+    ) -> Reply {
         let alone = matches!(&*call.function(), "GetChannels" | "JoinBySnapshotStatus");
         let required = if call.chaincode == CSCC && alone { 1 } else { 2 };
         match call.chaincode {
@@ -200,14 +202,4 @@ struct Named {
     bundle: Arc<Bundle>,
     /// The channel with its ledger.
     stored: Blocking<Arc<Channel>>,
-}
-
-/// A result.
-fn success(payload: impl Into<Bytes>) -> Response {
-    Response { status: 200, message: String::new(), payload: payload.into() }
-}
-
-/// A failure.
-fn error(message: impl Into<String>) -> Response {
-    Response { status: 500, message: message.into(), payload: Bytes::new() }
 }

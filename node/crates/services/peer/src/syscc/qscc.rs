@@ -9,19 +9,20 @@ use weft_committer::Channel;
 use weft_endorsing::syscc::QSCC;
 use weft_msp::SigningIdentity;
 use weft_proof::Proof;
+use weft_protos::cause::Cause;
 use weft_protos::names::{GET_REPORT, LIST_INDEXES, LIST_SNAPSHOTS, READ_SNAPSHOT};
-use weft_protos::peer::Response;
 use weft_types::BlockNumber;
 
+use super::reply::{self, Failure, Reply, error, no_function, success};
 use super::snapshots;
 use super::state::{self, Inspection};
-use super::{Named, SystemCall, SystemChaincodes, error, success};
+use super::{Named, SystemCall, SystemChaincodes};
 
 /// A function with one argument after the channel.
-type Query = fn(&Channel, &[u8]) -> Result<Bytes, String>;
+type Query = fn(&Channel, &[u8]) -> Result<Bytes, Failure>;
 
 impl SystemChaincodes {
-    pub(super) async fn qscc(&self, call: &SystemCall<'_>) -> Response {
+    pub(super) async fn qscc(&self, call: &SystemCall<'_>) -> Reply {
         if call.args.len() < 2 {
             return error(format!("Incorrect number of arguments, {}", call.args.len()));
         }
@@ -46,7 +47,10 @@ impl SystemChaincodes {
         };
         if let Err(denied) = self.check_resource(call, &format!("{QSCC}/{guarded}"), Some(&bundle))
         {
-            return error(format!("access denied for [{guarded}][{id}]: [{denied}]"));
+            return error(Failure::denied(
+                &denied,
+                format!("access denied for [{guarded}][{id}]: [{denied}]"),
+            ));
         }
         let argument = call.args.get(2).cloned().unwrap_or_default();
         if is_proof {
@@ -96,12 +100,12 @@ impl SystemChaincodes {
             "GetBlockByHash" => block_by_hash,
             "GetBlockByTxID" => block_by_tx_id,
             "GetTransactionByID" => transaction_by_id,
-            _ => return error(format!("Requested function {function} not found.")),
+            _ => return no_function(&function),
         };
         self.answer(stored.run(|channel| wait(|| query(channel, &argument))).await)
     }
 
-    fn answer(&self, found: Result<Bytes, String>) -> Response {
+    fn answer(&self, found: Result<Bytes, impl Into<Failure>>) -> Reply {
         match found {
             Ok(found) if found.len() > self.answer_bytes => error(format!(
                 "the answer of {} bytes is larger than {} bytes; take blocks of this size from Deliver",
@@ -113,7 +117,7 @@ impl SystemChaincodes {
     }
 }
 
-fn block_by_number(channel: &Channel, argument: &[u8]) -> Result<Bytes, String> {
+fn block_by_number(channel: &Channel, argument: &[u8]) -> Result<Bytes, Failure> {
     let text = String::from_utf8_lossy(argument);
     let number: BlockNumber =
         text.parse().map_err(|e| format!("Failed to parse block number with error {e}"))?;
@@ -122,50 +126,56 @@ fn block_by_number(channel: &Channel, argument: &[u8]) -> Result<Bytes, String> 
         u64::MAX => channel.height().saturating_sub(1),
         number => number,
     };
-    let failed = |e: String| format!("Failed to get block number {number}, error {e}");
-    block(channel, wanted).map_err(failed)
+    let step = || format!("Failed to get block number {number}");
+    block(channel, wanted).map_err(|failure| failure.after(&step()))
 }
 
-fn block_by_hash(channel: &Channel, hash: &[u8]) -> Result<Bytes, String> {
+fn block_by_hash(channel: &Channel, hash: &[u8]) -> Result<Bytes, Failure> {
     let text = hex::encode(hash);
-    let failed = |e: String| format!("Failed to get block hash {text}, error {e}");
-    let number = channel.ledger().blocks().number_by_hash(hash);
-    let number = number.map_err(|e| failed(report(&e)))?;
-    let number = number.ok_or_else(|| {
+    let blocks = channel.ledger().blocks();
+    let unknown = || {
         let unknown = format!("no such block hash [{text}] in index");
         // The hashes of pruned blocks go with them.
-        failed(match channel.ledger().blocks().first_kept() {
-            0 => unknown,
-            first => format!("{unknown}; this peer lacks the hashes of the blocks before {first}"),
-        })
-    })?;
-    block(channel, number).map_err(failed)
+        match blocks.first_kept() {
+            0 => unknown.into(),
+            first => Failure::new(
+                Cause::Lacking,
+                format!("{unknown}; this peer lacks the hashes of the blocks before {first}"),
+            ),
+        }
+    };
+    let number = blocks.number_by_hash(hash).map_err(reply::of_blocks);
+    let found = number.and_then(|number| block(channel, number.ok_or_else(unknown)?));
+    found.map_err(|failure| failure.after(&format!("Failed to get block hash {text}")))
 }
 
-fn block_by_tx_id(channel: &Channel, argument: &[u8]) -> Result<Bytes, String> {
+fn block_by_tx_id(channel: &Channel, argument: &[u8]) -> Result<Bytes, Failure> {
     let id = String::from_utf8_lossy(argument);
-    let failed = |e: String| format!("Failed to get block for txID {id}, error {e}");
-    let status = channel.tx_status(&id).map_err(|e| failed(report(&e)))?;
-    let status = status.ok_or_else(|| failed(format!("no such transaction ID [{id}] in index")))?;
-    block(channel, status.block).map_err(failed)
+    let status = channel.tx_status(&id).map_err(reply::of_blocks);
+    let found = status.and_then(|status| block(channel, status.ok_or_else(|| unknown(&id))?.block));
+    found.map_err(|failure| failure.after(&format!("Failed to get block for txID {id}")))
 }
 
-fn transaction_by_id(channel: &Channel, argument: &[u8]) -> Result<Bytes, String> {
+fn transaction_by_id(channel: &Channel, argument: &[u8]) -> Result<Bytes, Failure> {
     let id = String::from_utf8_lossy(argument);
-    let failed = |e: String| format!("Failed to get transaction with id {id}, error {e}");
-    let found = channel.ledger().transaction(&id).map_err(|e| failed(report(&e)))?;
-    let found = found.ok_or_else(|| failed(format!("no such transaction ID [{id}] in index")))?;
-    Ok(found.encode_to_vec().into())
+    let found = channel.ledger().transaction(&id).map_err(reply::of_ledger);
+    let found =
+        found.and_then(|found| Ok(found.ok_or_else(|| unknown(&id))?.encode_to_vec().into()));
+    found.map_err(|failure| failure.after(&format!("Failed to get transaction with id {id}")))
 }
 
-fn proof(channel: &Channel, argument: &[u8], peer: &SigningIdentity) -> Result<Bytes, String> {
+fn unknown(tx_id: &str) -> Failure {
+    Failure::new(Cause::UnknownTransaction, format!("no such transaction ID [{tx_id}] in index"))
+}
+
+fn proof(channel: &Channel, argument: &[u8], peer: &SigningIdentity) -> Result<Bytes, Failure> {
     let id = String::from_utf8_lossy(argument);
-    let proof = Proof::issue(channel.ledger(), &id, peer).map_err(|e| report(&e))?;
-    serde_json::to_vec(&proof.stamped()).map(Bytes::from).map_err(|e| report(&e))
+    let proof = Proof::issue(channel.ledger(), &id, peer).map_err(reply::of_proof)?;
+    Ok(serde_json::to_vec(&proof.stamped()).map_err(|e| report(&e))?.into())
 }
 
 /// The stored bytes of a block, which are its encoding.
-fn block(channel: &Channel, number: BlockNumber) -> Result<Bytes, String> {
-    let found = channel.ledger().blocks().get(number).map_err(|e| report(&e))?;
-    found.ok_or_else(|| format!("no such block number [{number}] in index"))
+fn block(channel: &Channel, number: BlockNumber) -> Result<Bytes, Failure> {
+    let found = channel.ledger().blocks().get(number).map_err(reply::of_blocks)?;
+    Ok(found.ok_or_else(|| format!("no such block number [{number}] in index"))?)
 }

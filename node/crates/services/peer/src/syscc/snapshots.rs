@@ -18,6 +18,7 @@ use weft_protos::snapshots::{
 use weft_snapshot::{Snapshot, Stored};
 use weft_types::BlockNumber;
 
+use super::reply::Failure;
 use super::{SystemCall, SystemChaincodes};
 use crate::snapshots::open_remote;
 
@@ -29,10 +30,11 @@ const PART_BYTES: usize = 1024 * 1024;
 
 impl SystemChaincodes {
     /// The functions of `cscc`, which are all for the peer's administrators.
-    pub(super) async fn manage_snapshots(&self, call: &SystemCall<'_>) -> Result<Vec<u8>, String> {
+    pub(super) async fn manage_snapshots(&self, call: &SystemCall<'_>) -> Result<Vec<u8>, Failure> {
         let function = call.function();
-        self.check_resource(call, "cscc/JoinChainBySnapshot", None)
-            .map_err(|denied| format!("access denied for [{function}]: [{denied}]"))?;
+        self.check_resource(call, "cscc/JoinChainBySnapshot", None).map_err(|denied| {
+            Failure::denied(&denied, format!("access denied for [{function}]: [{denied}]"))
+        })?;
         let first = call.text(1).unwrap_or_default();
         match &*function {
             "JoinBySnapshotStatus" => return Ok(self.any_join().encode_to_vec()),

@@ -14,12 +14,15 @@ use weft_ledger::indexes::{IndexStatus, Keyspace};
 use weft_ledger::state::{KvState, StateReader};
 use weft_ledger::{Ledger, SearchError, StateSearch, Version};
 use weft_msp::Authenticated;
+use weft_protos::cause::Cause;
 use weft_protos::inspection::{
     self, Explanation, Index, IndexList, IndexQuery, IndexSize, StatePage, StateQuery, StateRow,
 };
 use weft_protos::names::{EXPLAIN_QUERY, LIST_INDEXES, QUERY_STATE};
 use weft_query::{IndexDefinition, Page, QueryError, Row};
 use weft_validation::{collection, lifecycle};
+
+use super::reply::{self, Failure};
 
 /// The settings that can end a query early.
 const TIME_SETTING: &str = "ledger.queryTimeout";
@@ -47,7 +50,7 @@ pub(super) struct Inspection<'a> {
 }
 
 impl Inspection<'_> {
-    pub(super) fn answer(&self, function: &str, argument: Bytes) -> Result<Bytes, String> {
+    pub(super) fn answer(&self, function: &str, argument: Bytes) -> Result<Bytes, Failure> {
         let answer = match function {
             QUERY_STATE => self.page(&decoded(argument)?)?.encode_to_vec(),
             EXPLAIN_QUERY => self.explain(&decoded(argument)?)?.encode_to_vec(),
@@ -58,12 +61,13 @@ impl Inspection<'_> {
                 "the answer of {} bytes is larger than {} bytes; ask for less",
                 answer.len(),
                 self.answer_bytes
-            ));
+            )
+            .into());
         }
         Ok(answer.into())
     }
 
-    fn page(&self, query: &StateQuery) -> Result<StatePage, String> {
+    fn page(&self, query: &StateQuery) -> Result<StatePage, Failure> {
         let mut results = self.open(query)?;
         let limits = self.ledger.query_limits();
         // The row that uses up the room needs some of its own.
@@ -83,7 +87,7 @@ impl Inspection<'_> {
         Ok(StatePage { rows, bookmark: results.search.search().bookmark() })
     }
 
-    fn explain(&self, query: &StateQuery) -> Result<Explanation, String> {
+    fn explain(&self, query: &StateQuery) -> Result<Explanation, Failure> {
         let mut results = self.open(query)?;
         let most_rows = asked_rows(query).min(self.ledger.query_limits().entries);
         let mut matched = 0;
@@ -150,7 +154,7 @@ impl Inspection<'_> {
         Ok(IndexList { indexes: statuses.into_iter().map(shown).collect(), package_id })
     }
 
-    fn open(&self, query: &StateQuery) -> Result<Results, String> {
+    fn open(&self, query: &StateQuery) -> Result<Results, Failure> {
         let state = self.ledger.state();
         let keyspace = Keyspace::new(&query.chaincode, Some(&query.collection));
         self.check_defined(&state, &query.chaincode)?;
@@ -161,7 +165,7 @@ impl Inspection<'_> {
         // index is being built.
         let page = Page { size: usize::MAX, bookmark: query.bookmark.clone() };
         let search = StateSearch::open(state.clone(), keyspace, &query.query, &page, limits);
-        let search = search.map_err(|error| report(&error))?;
+        let search = search.map_err(reply::of_search)?;
         Ok(Results { search, state, started, time: limits.rich_time })
     }
 
@@ -199,13 +203,14 @@ impl Inspection<'_> {
         })
     }
 
-    fn reason(&self, stop: Stop) -> String {
+    fn reason(&self, stop: Stop) -> Failure {
         match stop {
             Stop::Late => format!(
                 "{}: {TIME_SETTING} is {:?}; `weft state explain` names an index that helps",
                 QueryError::Late,
                 self.ledger.query_limits().rich_time
-            ),
+            )
+            .into(),
             Stop::Failed(reason) => reason,
         }
     }
@@ -244,7 +249,7 @@ struct Results {
 /// Why a query ends before its last result.
 enum Stop {
     Late,
-    Failed(String),
+    Failed(Failure),
 }
 
 impl Results {
@@ -254,19 +259,19 @@ impl Results {
             let found = self.search.next(&|| self.started.elapsed() > self.time);
             let found = found.map_err(|error| match error {
                 SearchError::Query(QueryError::Late) => Stop::Late,
-                other => Stop::Failed(report(&other)),
+                other => Stop::Failed(reply::of_search(other)),
             })?;
             let Keyspace { namespace, collection } = self.search.keyspace();
             let (Some(row), Some(collection)) = (&found, collection) else { return Ok(found) };
             let key_hash = self.state.suite().hash(row.key.as_bytes());
             let hash = self.state.get_hash(namespace, collection, &key_hash);
-            match hash.map_err(|error| Stop::Failed(report(&error)))? {
+            match hash.map_err(|error| Stop::Failed(report(&error).into()))? {
                 None => {}
                 Some(hash) if hash.version == row.version => return Ok(found),
                 Some(_) => {
                     let key = quoted(&row.key);
                     let reason = format!("this peer lacks the current private value of {key}");
-                    return Err(Stop::Failed(reason));
+                    return Err(Stop::Failed(Failure::new(Cause::Lacking, reason)));
                 }
             }
         }

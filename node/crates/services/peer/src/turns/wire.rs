@@ -1,14 +1,13 @@
 //! How a gateway and other peers' endorsers speak of turns. Fabric's peers ignore the headers, and
 //! its gateways send none.
 
-use tonic::{Code, Request, Status};
+use tonic::Request;
 use weft_endorsing::schedule::GatewayId;
 
 /// The gateway's number, decimal: the proposal is to become a transaction.
 const GATEWAY: &str = "weft-gateway";
 /// The gateway would rather hear of a collision than get an endorsement.
 const CAN_WAIT: &str = "weft-can-wait";
-const COLLISION: &str = "the transaction collides with another one";
 
 /// A gateway that holds a claim for its proposal.
 #[derive(Debug, Clone, Copy)]
@@ -29,13 +28,4 @@ impl Sender {
             request.metadata_mut().insert(CAN_WAIT, 1_u16.into());
         }
     }
-}
-
-/// It names no key, as the key may be private.
-pub(crate) fn collision() -> Status {
-    Status::aborted(COLLISION)
-}
-
-pub(crate) fn is_collision(status: &Status) -> bool {
-    status.code() == Code::Aborted && status.message() == COLLISION
 }

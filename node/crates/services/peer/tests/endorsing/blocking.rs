@@ -150,7 +150,7 @@ async fn the_only_worker_goes_on_while_system_chaincodes_read() {
             let (args, creator) = (&args, &creator);
             let mut state = Blocking::new(state);
             let call = SystemCall { chaincode, args, channel: Some(&bundle), creator, now: NOW };
-            system.invoke(call, Some(&mut state)).await
+            system.invoke(call, Some(&mut state)).await.response
         };
         let answer = watch.check(function, call).await;
         assert_eq!(answer.status, 200, "{function}: {}", answer.message);

@@ -160,7 +160,9 @@ async fn a_required_initialization_comes_first_and_once() {
     assert_eq!(world.transact(client, &init(), &[&one], &peers).await, ValidationCode::Valid);
     let got = two.call(client, "asset", &[b"Get", b"key"]).await;
     assert_eq!(got.payload.as_ref(), b"first");
-    let again = one.send(&init()).await.response.unwrap();
+    let again = one.send(&init()).await;
+    assert_eq!(again.cause(), weft_protos::cause::Cause::AlreadyInitialized);
+    let again = again.response.unwrap();
     assert!(
         again.message.ends_with("chaincode 'asset' is already initialized but called as init"),
         "{}",

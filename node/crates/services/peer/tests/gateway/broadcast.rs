@@ -93,7 +93,7 @@ impl AtomicBroadcast for Orderer {
                     orderer.taken.lock().push(envelope.payload);
                 }
                 let info = if accepted { "" } else { info }.to_owned();
-                let response = BroadcastResponse { status: status.into(), info };
+                let response = BroadcastResponse { status: status.into(), info, cause: 0 };
                 if to.send(Ok(response)).await.is_err() || !accepted {
                     return;
                 }

@@ -12,6 +12,7 @@ use weft_msp::policy::application::ApplicationPolicy;
 use weft_msp::policy::dsl;
 use weft_peer::gateway;
 use weft_peer::gateway::error::details;
+use weft_protos::cause::{self, Cause};
 use weft_protos::common::Envelope;
 use weft_protos::gateway::{
     EndorseRequest, EvaluateRequest, SignedCommitStatusRequest, SubmitRequest,
@@ -220,6 +221,7 @@ async fn different_results_are_refused_with_details() {
     let reply = details(&status);
     assert_eq!(reply.len(), 2);
     assert!(reply.iter().all(|one| one.message == "ProposalResponsePayloads do not match"));
+    assert_eq!(causes(&status), [Cause::Unavailable, Cause::Mismatch, Cause::Mismatch]);
     let lines: Vec<&str> = status.message().lines().collect();
     assert_eq!(
         lines[0],
@@ -227,6 +229,18 @@ async fn different_results_are_refused_with_details() {
     );
     assert!([&a, &b, &c].iter().all(|node| lines[1].contains(&node.address)), "{lines:?}");
     assert_eq!(lines[2..5], ["  result", "    Org1MSP: ok", "    Org2MSP: other"]);
+}
+
+fn causes(status: &Status) -> Vec<Cause> {
+    cause::codes(status.metadata()).map(|code| code.try_into().unwrap()).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_contracts_words_never_pass_for_the_peers() {
+    let (world, a, _b, _c) = network(BOTH).await;
+    a.endorser.script([Script::Chaincode(500, "access denied: no such transaction ID [1]")]);
+    let status = endorse(&a, proposal(&world).signed, &[]).await.unwrap_err();
+    assert_eq!(causes(&status), [Cause::Unavailable, Cause::Contract]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

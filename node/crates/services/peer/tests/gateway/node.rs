@@ -131,7 +131,11 @@ impl LocalEndorser for FakeEndorser {
         _turn: Option<&weft_peer::turns::Turn>,
     ) -> Result<ProposalResponse, LocalRefusal> {
         let answer = self.answer(proposal).await;
-        answer.map_err(|message| LocalRefusal { message, retry: false })
+        answer.map_err(|message| LocalRefusal {
+            cause: weft_protos::cause::Cause::Denied,
+            message,
+            retry: false,
+        })
     }
 }
 

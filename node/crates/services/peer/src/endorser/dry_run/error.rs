@@ -3,6 +3,7 @@
 use weft_base::report;
 use weft_endorsing::discovery::analysis::AnalysisError;
 use weft_ledger::state::StateError;
+use weft_protos::cause::Cause;
 use weft_protos::ext::DecodeError;
 use weft_validation::lifecycle::DefinitionError;
 
@@ -24,4 +25,15 @@ pub(super) enum DryRunError {
     Collection(DefinitionError),
     #[error("failed to derive the endorsers: {0}")]
     Endorsers(AnalysisError),
+}
+
+impl DryRunError {
+    /// Its kind, for the client.
+    pub(super) fn cause(&self) -> Cause {
+        match self {
+            Self::NoContract(_) | Self::Endorsers(_) => Cause::Invalid,
+            Self::Run(error) => error.cause(),
+            Self::State(_) | Self::Decode(_) | Self::Collection(_) => Cause::Unavailable,
+        }
+    }
 }

@@ -11,6 +11,7 @@ use prost::Message as _;
 use tonic::{Request, Status};
 use weft_blocking::blocking;
 use weft_endorsing::syscc;
+use weft_protos::cause::{self, Cause};
 use weft_protos::dryrun::{Outcome, dry_run_server};
 use weft_protos::peer::{Response, SignedProposal};
 use weft_rpc::budget::{self, Holder, counted};
@@ -41,6 +42,7 @@ impl dry_run_server::DryRun for Endorser {
         let memory = ResultMemory::new(&self.results, creator);
         let answer = self.dry_run(&admitted, &memory).await;
         let share = memory.finish().map_err(EndorserError::NoMemory)?;
+        let cause = answer.as_ref().map_or_else(DryRunError::cause, |_| Cause::Contract);
         let mut response = answer.unwrap_or_else(|error| Response {
             status: ERROR,
             message: error.to_string(),
@@ -49,7 +51,9 @@ impl dry_run_server::DryRun for Endorser {
         if let Some(share) = share {
             response.payload = counted(response.payload, share);
         }
-        Ok(tonic::Response::new(response))
+        let mut response = tonic::Response::new(response);
+        cause::state(response.metadata_mut(), [cause]);
+        Ok(response)
     }
 }
 
