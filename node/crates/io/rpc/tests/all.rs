@@ -6,6 +6,7 @@ mod support;
 mod deliver;
 mod handshake;
 mod https;
+mod namesakes;
 mod pings;
 mod profiles;
 mod redial;

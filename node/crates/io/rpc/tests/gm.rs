@@ -5,6 +5,7 @@ mod support;
 
 mod handshake;
 mod https;
+mod namesakes;
 mod revocation;
 mod session;
 mod tls;

@@ -11,6 +11,7 @@ mod profile;
 mod reload;
 mod roots;
 mod session;
+mod trust;
 pub(crate) mod verify;
 
 pub use admin::{has_admin_role, is_colleague};

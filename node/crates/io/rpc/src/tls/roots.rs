@@ -8,17 +8,15 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use rustls::client::WebPkiServerVerifier;
-use rustls::client::danger::ServerCertVerifier;
-use rustls::server::WebPkiClientVerifier;
-use rustls::server::danger::ClientCertVerifier;
 use rustls::{CertificateError, RootCertStore};
 use rustls_pki_types::{CertificateDer, CertificateRevocationListDer, Der, TrustAnchor, UnixTime};
 use tokio::sync::watch;
 use weft_crypto::cert::signed_parts;
 use weft_crypto::{Certificate, Crl, Digest, Suite, der};
 
-use webpki::{EndEntityCert, KeyUsage};
+use webpki::EndEntityCert;
 
+use super::trust::Trust;
 use super::{Offer, Profile, TlsError};
 
 /// A set of trusted CA certificates that can change while it is in use. Clones share the set. A
@@ -60,13 +58,6 @@ pub(crate) struct Verifiers {
     /// A profile without roots is absent: none of its certificates is trusted.
     profiles: BTreeMap<Profile, Trust>,
     revoked: Vec<(Certificate, Crl)>,
-}
-
-/// The roots of one profile. They verify chains with its algorithms alone.
-pub(crate) struct Trust {
-    pub server: Arc<dyn ServerCertVerifier>,
-    pub client: Arc<dyn ClientCertVerifier>,
-    anchors: Arc<RootCertStore>,
 }
 
 impl Verifiers {
@@ -256,14 +247,7 @@ impl RootSet {
     pub(crate) fn ca_of(&self, chain: &[CertificateDer<'static>], now: UnixTime) -> Option<Digest> {
         let (leaf, intermediates) = chain.split_first()?;
         let now = self.time_for(leaf, now);
-        let anchors = self.verifiers().of(leaf).ok()?.anchors.clone();
-        let algorithms = Profile::of(leaf).provider().signature_verification_algorithms.all;
-        let leaf = EndEntityCert::try_from(leaf).ok()?;
-        let usage = KeyUsage::client_auth();
-        let path = leaf
-            .verify_for_usage(algorithms, &anchors.roots, intermediates, now, usage, None, None)
-            .ok()?;
-        let anchor = path.anchor();
+        let anchor = self.verifiers().of(leaf).ok()?.find_anchor(leaf, intermediates, now)?;
         let parts = [anchor.subject.as_ref(), anchor.subject_public_key_info.as_ref()];
         let suite = Suite::P256Sha256;
         Some(suite.hash_parts(parts.map(|part| suite.hash(part))))
@@ -280,11 +264,7 @@ impl RootSet {
     ) -> Result<(), rustls::Error> {
         let (leaf, intermediates) = chain.split_first().ok_or(CertificateError::UnknownIssuer)?;
         let verifiers = self.verifiers();
-        verifiers.of(leaf)?.client.verify_client_cert(
-            leaf,
-            intermediates,
-            self.time_for(leaf, now),
-        )?;
+        verifiers.of(leaf)?.verify_client(leaf, intermediates, self.time_for(leaf, now))?;
         verifiers.check_revoked(leaf, intermediates)
     }
 
@@ -320,7 +300,9 @@ impl RootSet {
             // Filtered before, so a second refusal only repeats the first.
             let _ = store.add(certificate.clone());
         }
-        let trusted = |(profile, store)| Some((profile, trust(profile, store, &sources.crls)?));
+        let trusted = |(profile, store): (Profile, RootCertStore)| {
+            Some((profile, Trust::new(profile, store.roots, &sources.crls)?))
+        };
         let profiles = stores.into_iter().filter_map(trusted).collect();
         let revoked = sources.revoked.values().flatten().cloned().collect();
         self.shared.verifiers.store(Arc::new(Verifiers { profiles, revoked }));
@@ -355,26 +337,6 @@ fn sort_out(
     (good, refused)
 }
 
-/// `None` for unusable lists (checked when set): all certificates are refused.
-fn trust(
-    profile: Profile,
-    store: RootCertStore,
-    crls: &[CertificateRevocationListDer<'static>],
-) -> Option<Trust> {
-    let anchors = Arc::new(store);
-    let server = WebPkiServerVerifier::builder_with_provider(anchors.clone(), profile.provider())
-        .with_crls(crls.iter().cloned())
-        .allow_unknown_revocation_status()
-        .build();
-    let client = WebPkiClientVerifier::builder_with_provider(anchors.clone(), profile.provider())
-        .with_crls(crls.iter().cloned())
-        .allow_unknown_revocation_status()
-        .allow_unauthenticated()
-        .clear_root_hint_subjects()
-        .build();
-    Some(Trust { server: server.ok()?, client: client.ok()?, anchors })
-}
-
 fn check_crls(crls: &[CertificateRevocationListDer<'static>]) -> Result<(), TlsError> {
     // The builder parses lists only for a store with a root, so any root will do.
     let anchor = TrustAnchor {
@@ -388,4 +350,30 @@ fn check_crls(crls: &[CertificateRevocationListDer<'static>]) -> Result<(), TlsE
         .build()
         .map(|_| ())
         .map_err(|error| TlsError::Crl { reason: error.to_string() })
+}
+
+#[cfg(test)]
+mod tests {
+    use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
+
+    use super::*;
+
+    #[test]
+    fn namesakes_do_not_change_the_ca_of_a_chain() {
+        let mut params = CertificateParams::default();
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        let key = || KeyPair::generate().unwrap();
+        let mut all: Vec<_> = (0..221)
+            .map(|_| CertifiedIssuer::self_signed(params.clone(), key()).unwrap())
+            .collect();
+        all.sort_by_key(|ca| ca.der().to_vec());
+        let roots = RootSet::fixed(all.iter().map(|ca| ca.der().clone()).collect()).unwrap();
+        for ca in [&all[0], &all[110], &all[220]] {
+            let leaf = CertificateParams::default().signed_by(&key(), ca).unwrap();
+            let chain = [leaf.der().clone()];
+            let alone = RootSet::fixed(vec![ca.der().clone()]).unwrap();
+            let expected = alone.ca_of(&chain, UnixTime::now()).unwrap();
+            assert_eq!(roots.ca_of(&chain, UnixTime::now()), Some(expected));
+        }
+    }
 }

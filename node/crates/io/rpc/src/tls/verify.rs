@@ -63,9 +63,10 @@ impl ClientCertVerifier for ClientVerifier {
         if self.auth == ClientAuth::Optional {
             return Ok(ClientCertVerified::assertion());
         }
-        let verifier = self.roots.verifiers().of(end_entity)?.client.clone();
-        self.roots.verifiers().check_revoked(end_entity, intermediates)?;
-        verifier.verify_client_cert(end_entity, intermediates, self.roots.time_for(end_entity, now))
+        let verifiers = self.roots.verifiers();
+        let trust = verifiers.of(end_entity)?;
+        verifiers.check_revoked(end_entity, intermediates)?;
+        trust.verify_client(end_entity, intermediates, self.roots.time_for(end_entity, now))
     }
 
     fn verify_tls12_signature(
@@ -100,10 +101,11 @@ impl ServerCertVerifier for ServerVerifier {
         ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let verifier = self.roots.verifiers().of(end_entity)?.server.clone();
+        let verifiers = self.roots.verifiers();
+        let trust = verifiers.of(end_entity)?;
         self.of_node.verifiers().check_revoked(end_entity, intermediates)?;
         let now = self.of_node.time_for(end_entity, now);
-        verifier.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now)
+        trust.verify_server(end_entity, intermediates, server_name, ocsp_response, now)
     }
 
     fn verify_tls12_signature(
