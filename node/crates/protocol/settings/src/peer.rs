@@ -228,6 +228,10 @@ pub struct Gateway {
     /// `CHAINCODE/FUNCTION` or `CHANNEL.CHAINCODE/FUNCTION`. The gateway refuses such a transaction
     /// of any other function. Default none.
     pub revealing_functions: Vec<String>,
+    /// Whether a query that names no organizations goes to another organization's peers when none of
+    /// this one can answer, as in Fabric. They see its arguments, and nothing checks their answer.
+    /// Default false.
+    pub query_other_organizations: bool,
 }
 
 impl Default for Gateway {
@@ -239,6 +243,7 @@ impl Default for Gateway {
             hot_key_wait: Duration::from_secs(10),
             hot_key_exclusions: Vec::new(),
             revealing_functions: Vec::new(),
+            query_other_organizations: false,
             dial_timeout: Duration::from_secs(3),
         }
     }

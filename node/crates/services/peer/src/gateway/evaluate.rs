@@ -26,23 +26,11 @@ impl Inner {
             Status::invalid_argument(format!("failed to unpack transaction proposal: {error}"))
         })?;
         let channel = self.channel(&call.channel).map_err(Status::unavailable)?;
-        // Transient data stays in the organization unless the client names others.
-        let protect = call.has_transient && request.target_organizations.is_empty();
-        let own = [self.deps.acl.msp_id().to_string()];
-        let targets = if protect { &own[..] } else { &request.target_organizations[..] };
-        let candidates = self.candidates(&channel, &call.chaincode);
-        let peers = self.evaluators(candidates, targets).ok_or_else(|| {
-            let none = format!(
-                "no peers available to evaluate chaincode {} in channel {}",
-                call.chaincode, call.channel
-            );
-            Cause::NotInstalled.stated_in(Status::failed_precondition(match protect {
-                true => format!(
-                    "no endorsers found in the gateway's organization; retry specifying target organization(s) to protect transient data: {none}"
-                ),
-                false => none,
-            }))
-        })?;
+        let peers = self.evaluators(
+            self.candidates(&channel, &call.chaincode),
+            &call,
+            &request.target_organizations,
+        )?;
         let proposal = Proposed { signed: &proposal, turn: None, may_delegate: true };
         let answer =
             self.propose_first(&channel, &call, &peers, proposal, |failure| !failure.retry);
@@ -66,17 +54,51 @@ impl Inner {
     }
 
     /// The peers to call, by height, those of this peer's organization first.
-    fn evaluators(&self, candidates: Candidates, targets: &[String]) -> Option<Vec<Arc<Member>>> {
+    fn evaluators(
+        &self,
+        candidates: Candidates,
+        call: &Call,
+        targets: &[String],
+    ) -> Result<Vec<Arc<Member>>, Status> {
         let own = self.deps.acl.msp_id().as_str();
         let allowed = |org: &str| targets.is_empty() || targets.iter().any(|target| target == org);
-        let (near, far): (Vec<_>, Vec<_>) = self
+        let (mut peers, far): (Vec<_>, Vec<_>) = self
             .healthy_first(candidates.into_sorted(self.turn()))
             .into_iter()
             .filter(|peer| allowed(peer.identity.claimed_msp_id().as_str()))
             .partition(|peer| peer.identity.claimed_msp_id().as_str() == own);
-        let peers: Vec<_> = near.into_iter().chain(far).collect();
-        (!peers.is_empty()).then_some(peers)
+        // Nothing checks one peer's answer, so another organization could lie. Transient data leaves
+        // only on the client's word.
+        let protect = call.has_transient && targets.is_empty();
+        let may_leave = !targets.is_empty() || (self.options.query_other_organizations && !protect);
+        let others_could = !far.is_empty();
+        if may_leave {
+            peers.extend(far);
+        }
+        match peers.is_empty() {
+            true => Err(explain_no_peers(call, protect, others_could)),
+            false => Ok(peers),
+        }
     }
+}
+
+/// Fabric's words, and the way to other organizations if their peers have the chaincode.
+fn explain_no_peers(call: &Call, protect: bool, others_could: bool) -> Status {
+    let none = format!(
+        "no peers available to evaluate chaincode {} in channel {}",
+        call.chaincode, call.channel
+    );
+    let message = match (protect, others_could) {
+        (true, _) => format!(
+            "no endorsers found in the gateway's organization; retry specifying target organization(s) to protect transient data: {none}"
+        ),
+        (false, true) => format!(
+            "{none}: only other organizations' peers have it; to trust their answer, name target \
+             organizations in the call, or turn on the peer's setting gateway.queryOtherOrganizations"
+        ),
+        (false, false) => none,
+    };
+    Cause::NotInstalled.stated_in(Status::failed_precondition(message))
 }
 
 /// The result in the transaction's payload, else the one in the response.

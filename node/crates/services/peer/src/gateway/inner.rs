@@ -65,10 +65,12 @@ pub struct Options {
     pub max_message_bytes: usize,
     /// Functions whose transactions may publish private values, as [`weft_endorsing::listed`] reads them.
     pub revealing_functions: Vec<String>,
+    /// Whether a query that names no organizations may leave this peer's.
+    pub query_other_organizations: bool,
 }
 
 impl Default for Options {
-    /// Fabric's defaults, where it has any.
+    /// Fabric's defaults, where it has any, except that queries stay in the organization.
     fn default() -> Self {
         Self {
             endorsement_timeout: Duration::from_secs(30),
@@ -81,6 +83,7 @@ impl Default for Options {
             concurrency: 500,
             max_message_bytes: 100 * 1024 * 1024,
             revealing_functions: Vec::new(),
+            query_other_organizations: false,
         }
     }
 }

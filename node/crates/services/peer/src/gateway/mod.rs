@@ -15,6 +15,7 @@
 //! - A slow orderer or endorser does not hold a call up: another one is called as well ([`hedge`]), and
 //!   nodes that do not answer are called last from then on ([`health`]). Fabric's gateway gives each
 //!   node the whole timeout. For a query or a first endorsement, the other one is of the same organization.
+//! - A query leaves the organization only if the client or the peer's owner says so (`evaluate`).
 //! - A peer that lacks a block, a key's history, a private value or an index does not end `Evaluate`
 //!   (`lacking`) or `ChaincodeEvents` (`relay`): the other peers of its organization are asked.
 //! - A busy peer delegates queries and first endorsements to others of its organization (`delegate`).

@@ -572,6 +572,7 @@ impl Common<'_> {
             concurrency: settings.peer_limits.gateway_concurrency,
             max_message_bytes: settings.limits.max_message_bytes,
             revealing_functions: settings.gateway.revealing_functions.clone(),
+            query_other_organizations: settings.gateway.query_other_organizations,
             ..gateway::Options::default()
         };
         let deps = gateway::Deps {

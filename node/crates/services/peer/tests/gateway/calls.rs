@@ -78,8 +78,19 @@ async fn network(policy: &str) -> (World, Node, Node, Node) {
 
 /// The same with another time for endorsers to answer the first peer.
 async fn network_within(policy: &str, limit: Duration) -> (World, Node, Node, Node) {
-    let world = World::new().await;
     let options = gateway::Options { endorsement_timeout: limit, ..gateway::Options::default() };
+    network_with(policy, options).await
+}
+
+/// The same with a first peer whose queries may leave its organization.
+async fn trusting_network() -> (World, Node, Node, Node) {
+    let options =
+        gateway::Options { query_other_organizations: true, ..gateway::Options::default() };
+    network_with(ANY, options).await
+}
+
+async fn network_with(policy: &str, options: gateway::Options) -> (World, Node, Node, Node) {
+    let world = World::new().await;
     let a = Node::start_with(&world, 1, "peer0", &[], options).await;
     let b = Node::start(&world, 2, "peer0", &[&a]).await;
     let c = Node::start(&world, 2, "peer1", &[&a]).await;
@@ -328,8 +339,27 @@ async fn the_lifecycle_is_endorsed_by_its_own_policy() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn evaluates_here_and_elsewhere_when_this_peer_fails() {
+async fn a_query_leaves_its_organization_only_when_told_to() {
     let (world, a, b, c) = network(ANY).await;
+    a.endorser.script([Script::Peer("down")]);
+    let status = evaluate(&a, proposal(&world).signed, &[]).await.unwrap_err();
+    assert_eq!((status.code(), details(&status).len()), (Code::Aborted, 1));
+
+    a.chaincodes.0.lock().clear();
+    crate::node::until(|| !a.gossip.channel_peers(&a.peer.channel())[0].state.has("asset")).await;
+    let status = evaluate(&a, proposal(&world).signed, &[]).await.unwrap_err();
+    assert_eq!(status.code(), Code::FailedPrecondition);
+    let text = format!("no peers available to evaluate chaincode asset in channel {CHANNEL}: ");
+    assert!(status.message().starts_with(&text), "{status}");
+    assert!(status.message().ends_with("gateway.queryOtherOrganizations"), "{status}");
+    assert_eq!(b.endorser.asked() + c.endorser.asked(), 0);
+
+    assert_eq!(evaluate(&a, proposal(&world).signed, &["Org2MSP"]).await.unwrap(), "ok");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn evaluates_here_and_elsewhere_when_this_peer_fails() {
+    let (world, a, b, c) = trusting_network().await;
     a.endorser.script([Script::Endorse("here"), Script::Peer("no chaincode")]);
     assert_eq!(evaluate(&a, proposal(&world).signed, &[]).await.unwrap(), "here");
     for node in [&b, &c] {
@@ -386,7 +416,7 @@ async fn what_a_peer_lacks_is_asked_of_its_organization_alone() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn evaluation_errors() {
-    let (world, a, b, c) = network(ANY).await;
+    let (world, a, b, c) = trusting_network().await;
     a.endorser.script([Script::Chaincode(404, "not found")]);
     let status = evaluate(&a, proposal(&world).signed, &[]).await.unwrap_err();
     assert_eq!(status.code(), Code::Unknown);
@@ -418,7 +448,7 @@ async fn evaluation_errors() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn transient_data_stays_at_home() {
-    let (world, a, b, c) = network(ANY).await;
+    let (world, a, b, c) = trusting_network().await;
     let mut with_secret = spec("asset", &[b"put"]);
     with_secret.transient.insert("secret".to_owned(), Bytes::from_static(b"7"));
     let signed = with_secret.sign(weft_testkit::suite(), world.client(1)).unwrap().signed;
