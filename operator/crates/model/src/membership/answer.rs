@@ -11,6 +11,7 @@ use weft_msp::{Msp, SigningIdentity};
 use weft_protos::msp::FabricMspConfig;
 use weft_types::{ChannelId, Timestamp};
 
+use super::armor;
 use super::error::MembershipError;
 use super::invitation::InvitationFile;
 use super::kind::FileKind;
@@ -130,8 +131,12 @@ impl AnswerFile {
     /// # Errors
     /// [`MembershipError`].
     pub fn read(text: &str) -> Result<AnswerFile, MembershipError> {
+        armor::unwrap(KIND, text, AnswerFile::from_bytes)
+    }
+
+    fn from_bytes(bytes: Vec<u8>) -> Result<AnswerFile, MembershipError> {
         let damaged = |what: &str| MembershipError::damaged(KIND, what);
-        let (signed, content): (Signed, Content) = Signed::read(KIND, text)?;
+        let (signed, content): (Signed, Content) = Signed::read(KIND, bytes)?;
         let (channel, expires) = content.subject.parse(KIND)?;
         let in_fingerprint = |sign: char| sign.is_ascii_hexdigit() || sign == '-';
         if content.invitation.len() > 64 || !content.invitation.chars().all(in_fingerprint) {

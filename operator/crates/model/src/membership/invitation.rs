@@ -13,6 +13,7 @@ use weft_crypto::Certificate;
 use weft_msp::SigningIdentity;
 use weft_types::{ChannelId, MspId, Timestamp};
 
+use super::armor;
 use super::contract::Contract;
 use super::error::MembershipError;
 use super::kind::FileKind;
@@ -232,7 +233,11 @@ impl InvitationFile {
     /// # Errors
     /// [`MembershipError`].
     pub fn read(text: &str) -> Result<InvitationFile, MembershipError> {
-        let (signed, content): (Signed, Content) = Signed::read(KIND, text)?;
+        armor::unwrap(KIND, text, InvitationFile::from_bytes)
+    }
+
+    fn from_bytes(bytes: Vec<u8>) -> Result<InvitationFile, MembershipError> {
+        let (signed, content): (Signed, Content) = Signed::read(KIND, bytes)?;
         let (channel, expires) = content.subject.parse(KIND)?;
         check_limit("members", content.members.len(), MAX_MEMBERS)?;
         check_limit("contracts", content.terms.contracts.len(), MAX_CONTRACTS)?;

@@ -80,12 +80,11 @@ impl Signed {
         Ok(armor::wrap(kind, &bytes))
     }
 
-    /// Finds the file in a text, and reads its content.
+    /// Reads the content of a file's bytes.
     pub(super) fn read<T: DeserializeOwned>(
         kind: FileKind,
-        text: &str,
+        bytes: Vec<u8>,
     ) -> Result<(Signed, T), MembershipError> {
-        let bytes = armor::unwrap(kind, text)?;
         let content_length = bytes.iter().position(|byte| *byte == b'\n').unwrap_or(bytes.len());
         let signed = Signed { kind, bytes, content_length };
         match kind.format().read_json(signed.content()) {

@@ -56,7 +56,7 @@ fn invited() -> (Bundle, InvitationFile) {
 
 /// The file with `from` replaced in its content.
 fn edited(kind: FileKind, text: &str, from: &str, to: &str) -> String {
-    let content = String::from_utf8(armor::unwrap(kind, text).unwrap()).unwrap();
+    let content = String::from_utf8(armor::unwrap(kind, text, Ok).unwrap()).unwrap();
     assert!(content.contains(from), "{content}");
     armor::wrap(kind, content.replacen(from, to, 1).as_bytes())
 }
@@ -102,6 +102,50 @@ fn a_file_survives_mail_and_editors() {
     ];
     for variant in variants {
         assert_eq!(InvitationFile::read(&variant).unwrap(), invitation, "{variant}");
+    }
+}
+
+/// Mails that have marks around more than the file.
+fn mails(kind: FileKind, file: &str) -> [String; 4] {
+    let name = kind.to_string().to_uppercase();
+    let sentence = format!("Please save all from BEGIN WEFT {name} to END WEFT {name} in a file.");
+    let plain = format!("--part\nContent-Type: text/plain\n\n{file}\n");
+    let html = format!("--part\nContent-Type: text/html\n\n{}\n", file.replace('\n', "<br>\n"));
+    [
+        format!("{sentence}\n{file}"),
+        format!("{file}\n{sentence}"),
+        format!("Content-Type: multipart/alternative; boundary=part\n\n{plain}{html}--part--\n"),
+        format!("{sentence}\n{html}{plain}--part--\n"),
+    ]
+}
+
+#[test]
+fn a_mail_may_name_the_marks_and_repeat_the_file_as_html() {
+    let (_, invitation) = invited();
+    for mail in mails(FileKind::Invitation, &invitation.text) {
+        assert_eq!(InvitationFile::read(&mail).unwrap(), invitation, "{mail}");
+    }
+    let answer = AnswerFile::write(&invitation, &applicant("AcmeMSP", "AcmeOrdererMSP")).unwrap();
+    for mail in mails(FileKind::Answer, &answer.text) {
+        assert_eq!(AnswerFile::read(&mail).unwrap().text, answer.text, "{mail}");
+    }
+}
+
+#[test]
+fn a_mail_hides_neither_a_second_file_nor_a_change() {
+    let (_, invitation) = invited();
+    let (_, other) = invited();
+    let edit = |from: &str, to: &str| edited(FileKind::Invitation, &invitation.text, from, to);
+    let newer = edit("\"version\":1", "\"version\":2");
+    for mail in mails(FileKind::Invitation, &invitation.text) {
+        for second in [&other.text, &newer] {
+            let error = InvitationFile::read(&format!("{mail}\n{second}")).unwrap_err();
+            assert!(matches!(error, MembershipError::Several { .. }), "{error}");
+        }
+    }
+    for mail in mails(FileKind::Invitation, &edit("127.0.0.1", "127.0.0.2")) {
+        let error = InvitationFile::read(&mail).unwrap_err();
+        assert!(matches!(error, MembershipError::Unsigned { .. }), "{error}");
     }
 }
 
