@@ -20,6 +20,7 @@ use weft_local::{
 use weft_model::manifest::{LeftOut, Manifest, Reading};
 use weft_model::text::{counted, escaped, report};
 use weft_model::{Network, Place};
+use weft_plan::consortium::exclusion::OUTDATED_KEYS;
 use weft_plan::preview::{Effect, Plan};
 use weft_plan::verdict::Verdict;
 
@@ -143,7 +144,9 @@ pub(super) async fn up(dir: &Path, args: UpArgs, output: Output) -> Result<(), C
         |Started { connection, waits, is_refused, trouble }: &Started| -> Result<(), CommandError> {
             let seconds = begun.elapsed().as_secs_f64();
             if *is_refused {
-                eprintln!("started in {seconds:.1} s, but {REFUSED}; {REFUSED_REMEDY}");
+                eprintln!(
+                    "started in {seconds:.1} s, but {REFUSED}; {REFUSED_REMEDY}; {OUTDATED_KEYS}"
+                );
             } else if *waits {
                 let trouble =
                     trouble.as_ref().map(|text| format!(", and {text}")).unwrap_or_default();

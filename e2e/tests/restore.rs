@@ -307,7 +307,7 @@ async fn a_copy_from_before_an_admission_asks_the_member_that_a_surviving_peer_k
     let [backup, survivor] = ["backup", "survivor"].map(|name| founder.dir().with_file_name(name));
     founder.down().await.unwrap();
     copy_directory(&founder.dir(), &backup);
-    founder.up().await.unwrap();
+    founder.apply(&FOUNDER.replace("[org1]", "[org1], standingConsent: Consenters")).await.unwrap();
     let partner = LocalNetwork::empty().unwrap();
     let [invitation, answer, manifest] = ["invitation", "answer", "network.yaml"]
         .map(|name| partner.dir().with_file_name(name).display().to_string());
@@ -326,7 +326,8 @@ async fn a_copy_from_before_an_admission_asks_the_member_that_a_surviving_peer_k
     copy_directory(&peer_data, &survivor);
     copy_directory(&backup, &founder.dir());
     copy_directory(&survivor, &peer_data);
-    let refusal = founder.up().await.unwrap_err().to_string();
+    // The manifest is as old as the copy, so it has no sign either.
+    let refusal = founder.apply(FOUNDER).await.unwrap_err().to_string();
     assert!(refusal.contains("failed to ask Org2MSP"), "{refusal}");
 
     // Without that peer, only the partner can notice the loss.

@@ -24,7 +24,7 @@ const FOUNDER: &str = "
 ---
 {apiVersion: weft.dev/v1alpha1, kind: Organization, metadata: {name: org1}, spec: {networkRef: net, mspId: Org1MSP}}
 ---
-{apiVersion: weft.dev/v1alpha1, kind: Channel, metadata: {name: supply}, spec: {networkRef: net, organizations: [org1]}}
+{apiVersion: weft.dev/v1alpha1, kind: Channel, metadata: {name: supply}, spec: {networkRef: net, organizations: [org1], standingConsent: Consenters}}
 ---
 {apiVersion: weft.dev/v1alpha1, kind: Chaincode, metadata: {name: asset}, spec: {channelRef: supply, version: '1', command: [asset-contract]}}
 ";
@@ -327,6 +327,31 @@ async fn a_list_of_proposals_says_whose_statements_it_lacks() {
     let listed = founder.proposals();
     assert_eq!(listed["proposals"][0]["awaited"], json!(["Org2MSP"]), "{listed}");
     assert_eq!(listed["warnings"], json!([]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_first_admission_waits_for_a_manifest_that_keeps_the_ledger_from_a_fork() {
+    let unshared = without_contract(FOUNDER).replace(", standingConsent: Consenters", "");
+    let (founder, _newcomer, answer) = invite(&unshared, without_contract(NEWCOMER));
+    let refusal = |args: &[&str]| {
+        let output = founder.0.weft(args).unwrap();
+        assert!(!output.status.success(), "{args:?}");
+        String::from_utf8(output.stderr).unwrap()
+    };
+    let said = refusal(&["member", "admit", &answer]);
+    assert!(said.contains("shared"), "{said}");
+
+    let line = said.lines().find(|line| line.contains("genesisHash")).unwrap();
+    let file = founder.file("network.yaml");
+    let named = unshared.replace("[org1]", &format!("[org1], {line}"));
+    fs::write(&file, in_suite(&named).unwrap()).unwrap();
+    founder.up();
+    founder.run(&format!("member admit {answer}"));
+
+    founder.run("down");
+    fs::remove_dir_all(founder.0.dir()).unwrap();
+    let said = refusal(&["up", "--detach", "-f", &file.display().to_string()]);
+    assert!(said.contains("restore a backup"), "{said}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

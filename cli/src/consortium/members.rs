@@ -13,6 +13,7 @@ use weft_model::membership::{
 use weft_model::text::escaped;
 use weft_plan::consortium::change::Change;
 use weft_plan::consortium::{ledger_spec, settings, tolerance};
+use weft_plan::restore::check_first_admission;
 use weft_protos::common::Config;
 use weft_rpc::clock::now;
 use weft_types::MspId;
@@ -168,8 +169,10 @@ async fn admit(
     }
     let organizations = view.bundle.organizations();
     if organizations.iter().all(|org| view.channel.is_own(org.msp_id.as_str())) {
+        let manifest = site.present().await?.manifest;
+        check_first_admission(&manifest, &view.channel.id, &view.genesis_hash)?;
         let warning = "take a new backup after this admission: an earlier one knows no other member, \
-                       and its restore would fork the channel";
+                       so its restore cannot fetch the later blocks";
         description.warnings.push(warning.to_owned());
     }
     let orderers = view.bundle.orderer_endpoints();

@@ -4,13 +4,14 @@ use weft_api::ProposalStatus;
 use weft_converge::proposals::unheard_warning;
 use weft_local::channels::overview::{REFUSED, REFUSED_REMEDY, SharedChannel};
 use weft_model::text::escaped;
+use weft_plan::consortium::exclusion::OUTDATED_KEYS;
 
 /// The lines of a channel. They quote other members, so control characters are escaped.
 pub(super) fn lines(channel: &SharedChannel) -> Vec<String> {
     let name = &channel.name;
     // Its last view has proposals that nobody awaits, and lines that it need not change.
     if channel.refused {
-        return vec![format!("! channel {name}: {REFUSED}; {REFUSED_REMEDY}")];
+        return vec![format!("! channel {name}: {REFUSED}; {REFUSED_REMEDY}; {OUTDATED_KEYS}")];
     }
     let mut lines = Vec::new();
     if !channel.members.is_empty() {
@@ -85,5 +86,6 @@ mod tests {
 
         let refused = lines(&SharedChannel { refused: true, ..channel });
         assert!(refused.len() == 1 && refused[0].contains("refuse this company"), "{refused:?}");
+        assert!(refused[0].contains("a rollover may have replaced your CAs"), "{refused:?}");
     }
 }

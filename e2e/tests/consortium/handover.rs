@@ -44,7 +44,6 @@ async fn found_unshared(story: &Story, founder: &Company) {
         ordering.consensus = ConsensusType::Raft;
         ordering.replicas = 3;
         ordering.shared = false;
-        manifest.channels[0].spec.standing_consent = None;
     });
     story.run(founder, UP).await;
     founder.takes_part.set(true);
@@ -69,10 +68,7 @@ async fn admit_without_orderers(story: &Story, founder: &Company, partner: &Comp
 }
 
 async fn share(story: &Story, founder: &Company) {
-    edit(founder, MANIFEST, |manifest| {
-        manifest.networks[0].spec.ordering.shared = true;
-        manifest.channels[0].spec.standing_consent = Some(StandingConsent::Consenters);
-    });
+    edit(founder, MANIFEST, |manifest| manifest.networks[0].spec.ordering.shared = true);
     story.run(founder, UP).await;
 }
 

@@ -85,6 +85,34 @@ async fn a_newcomer_needs_no_bundle_and_never_makes_a_genesis_block() {
 }
 
 #[tokio::test]
+async fn a_channel_with_an_external_member_is_founded_only_on_consent() {
+    let server = ApiServer::new();
+    let manifest = GUEST.replace("replicas: 0, mspId: GuestOrdererMSP, ORDERING", "replicas: 1");
+    let bundle = founder().await.object("ConfigMap", NAMESPACE, "org1-msp").unwrap();
+    let bundle = json!({
+        "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "theirs"},
+        "data": bundle["data"],
+    });
+    server.put(&bundle, NAMESPACE);
+    let manifest = manifest.replace("external: {}", "external: {bundleRef: {name: theirs}}");
+    bring_about(&server, &manifest, None).await;
+    let genesis = || server.object("ConfigMap", NAMESPACE, "supply-genesis");
+    let reason_with = async |hash: &str| {
+        server.edit("Channel", NAMESPACE, "supply", |it| it["spec"]["genesisHash"] = hash.into());
+        Operator::start(&server).await.settle().await.unwrap();
+        reason(&server, "Channel", "supply")
+    };
+    let other = "a".repeat(64);
+
+    assert_eq!(reason(&server, "Channel", "supply"), "LedgerMissing");
+    assert_eq!(reason_with(&other).await, "LedgerMissing");
+    assert_eq!(genesis(), None);
+    reason_with("new").await;
+    assert!(genesis().is_some());
+    assert_eq!(reason_with(&other).await, "GenesisAltered");
+}
+
+#[tokio::test]
 async fn a_partner_of_an_external_service_begins_to_share_the_ordering() {
     let founder = founder().await;
     let server = ApiServer::new();

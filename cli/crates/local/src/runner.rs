@@ -24,6 +24,7 @@ use self::ledgers::note_gaps;
 use self::planning::Planner;
 use self::undo::{can_undo, undo};
 use crate::certificates::issuing::{barred_users, update_records};
+use crate::channels::founding::check_ledgers;
 use crate::channels::settling::{record_heights, settle_channels};
 use crate::channels::standing::ChannelFacts;
 use crate::contracts::deployment::{begin_chaincode, finish_chaincode, without_channel};
@@ -66,6 +67,7 @@ impl Runner {
         let read = read_manifest(&options.manifest)?;
         check_links(&read.manifest, &options.manifest)?;
         let mut draft = LocalNetwork::draft(&read, options, Arc::new(Silent), Deploy::All)?;
+        check_ledgers(&draft)?;
         let recorded = Recorded::load(&draft.layout);
         let mut plan = Planner::new(&mut draft).plan(recorded.as_ref()).await;
         plan_indexes(&mut draft, &mut plan, progress).await;
@@ -87,6 +89,7 @@ impl Runner {
         check_links(&read.manifest, &options.manifest)?;
         release_refused_cas(&read.network, options, progress.as_ref()).await?;
         let mut draft = LocalNetwork::draft(&read, options, progress, Deploy::All)?;
+        check_ledgers(&draft)?;
         let recorded = Recorded::load(&draft.layout);
         if recorded.as_ref().is_none_or(|recorded| recorded.manifest != draft.manifest) {
             let plan = Planner::new(&mut draft).plan(recorded.as_ref()).await;

@@ -8,6 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::consortium::{ChannelCapability, DecisionSpec, InvitationSpec, StandingConsent};
+use crate::patterns::GENESIS_HASH;
 use crate::rules::{fixed, keeps_crypto, numbers, set};
 use crate::shared::{BatchSpec, CryptoSuite, DeletionPolicy};
 #[cfg(feature = "kube")]
@@ -62,6 +63,12 @@ pub struct ChannelSpec {
     /// policy (such as `/Channel/Application/Writers`).
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub acls: BTreeMap<String, String>,
+    /// The hash of the genesis block's header says that this ledger exists and is shared: it is never
+    /// founded again, and no other is used. `new` consents to founding a ledger, which a channel with
+    /// external members needs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = GENESIS_HASH))]
+    pub genesis_hash: Option<String>,
     /// Set where another owner has founded the channel.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invitation: Option<InvitationSpec>,

@@ -92,7 +92,11 @@ pub const PROPOSAL_ID: &str = "^[a-z2-7]{32}$";
 /// Hash of a block's header.
 pub const BLOCK_HASH: &str = "^[0-9a-f]{64}$";
 
+/// The same, or the word for a ledger that has no block yet.
+pub const GENESIS_HASH: &str = "^(new|[0-9a-f]{64})$";
+
 const WORDS: &[(&str, &str)] = &[
+    (GENESIS_HASH, "new, or a hash of 64 lower-case hexadecimal digits"),
     (PROPOSAL_ID, "the id of a proposal: 32 of a-z and 2-7"),
     (BLOCK_HASH, "a hash of 64 lower-case hexadecimal digits"),
     (URL_PATH, "a URL without a query, such as https://example.com/path"),

@@ -5,7 +5,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use bytes::Bytes;
-use weft_api::CaSpec;
+use weft_api::{CaSpec, ChannelSpec};
 use weft_config::Endpoint;
 use weft_crypto::{Certificate, sha256};
 use weft_protos::msp::FabricMspConfig;
@@ -20,6 +20,8 @@ pub struct Sharing {
     pub partners: BTreeSet<MspId>,
     /// Whether no orderer of this manifest is to order the channel.
     pub ordering_elsewhere: bool,
+    /// Whether its ledger exists.
+    pub genesis: Genesis,
     /// Set where another owner has founded the channel.
     pub invitation: Option<Invitation>,
     /// Whether other owners may change their own consenters within their seats.
@@ -77,6 +79,37 @@ impl Sharing {
     /// Whether this owner makes the genesis block.
     pub fn is_founder(&self) -> bool {
         !self.ordering_elsewhere && self.invitation.is_none()
+    }
+}
+
+/// What a manifest says about the existence of a channel's ledger.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Genesis {
+    /// Nothing.
+    #[default]
+    Unstated,
+    /// It may be founded, whoever its members are.
+    New,
+    /// It exists, and the header of its genesis block has this hash, hexadecimal.
+    Exists(String),
+}
+
+impl Genesis {
+    /// Reads `spec.genesisHash`.
+    pub fn of(spec: &ChannelSpec) -> Genesis {
+        match spec.genesis_hash.as_deref() {
+            None => Genesis::Unstated,
+            Some("new") => Genesis::New,
+            Some(hash) => Genesis::Exists(hash.to_owned()),
+        }
+    }
+
+    /// The hash of a ledger that exists.
+    pub fn hash(&self) -> Option<&str> {
+        match self {
+            Genesis::Exists(hash) => Some(hash),
+            Genesis::Unstated | Genesis::New => None,
+        }
     }
 }
 

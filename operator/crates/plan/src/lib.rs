@@ -23,6 +23,7 @@
 //! | [`collections`] | the collections of a definition, and which changes of them a channel allows |
 //! | [`indexes`] | how the peers' indexes differ from each other, and from a package's |
 //! | [`revision`] | the definition that follows the committed one |
+//! | [`founding`] | whether a missing ledger may be founded |
 //! | [`restore`] | how restores differ, and how restored orderers return to a channel |
 //! | [`preview`] | a plan's lines |
 //! | [`diff`] | the plan of a change from one manifest to another |
@@ -37,6 +38,7 @@ pub mod endorsers;
 mod error;
 pub mod exposition;
 pub mod facts;
+pub mod founding;
 pub mod history;
 pub mod holdings;
 pub mod indexes;

@@ -19,7 +19,7 @@ pub use others::{Others, Source};
 pub use outdated::{OUTDATED, Renewal, SITUATION, renewal};
 pub use restart::{Findings, Obstacle, Owner, Restart, check_founding, decide, usual_lead};
 use serde_json::{Value, json};
-pub use signs::Signs;
+pub use signs::{Signs, Unshared, check_first_admission};
 
 /// The fields of a `restoreFrom` that say where backups are, as JSON pointers.
 const PLACE: [&str; 5] = [

@@ -8,10 +8,11 @@ use weft_api::Channel;
 use weft_config::genesis;
 use weft_converge::channel::{invited_genesis, is_genesis};
 use weft_model::NodeKind;
-use weft_model::sharing::Invitation;
+use weft_model::sharing::{Invitation, Sharing};
 use weft_objects::conditions::{Finding, kind};
 use weft_objects::names::{self, annotation, key, label};
 use weft_objects::resources::genesis as build;
+use weft_plan::founding::{FoundingError, check_consent, check_hash, spent_consent};
 use weft_protos::common::Block;
 use weft_types::block::config_block_hash;
 use weft_types::seek::Position;
@@ -57,24 +58,24 @@ pub(super) async fn ensure(
         Some(map) => Some(ConfigMap::clone(&map)),
         None => context.applier.get::<ConfigMap>(&namespace, &name).await?,
     };
-    let invitation = planned.desired.sharing.invitation.as_ref();
+    let sharing = &planned.desired.sharing;
+    let invitation = sharing.invitation.as_ref();
     if let Some(map) = map {
-        return Ok(read(&map, recorded.as_deref(), invitation));
+        return Ok(read(&map, recorded.as_deref(), sharing));
     }
     let given = match &recorded {
-        None => given(context, &namespace, &channel, invitation).await?,
+        None => given(context, &namespace, &channel, sharing).await?,
         Some(_) => None,
     };
-    let is_new = recorded.is_none() && given.is_none() && invitation.is_none();
+    let named = sharing.genesis.hash();
+    let is_new = recorded.is_none() && given.is_none() && invitation.is_none() && named.is_none();
     let obtained = match (&recorded, given, invitation) {
         (Some(hash), ..) => {
-            let note = Note::normal("GenesisRestored", "restored the genesis block from a node");
-            let block = restore(planned, found, hash).await;
-            block.map(|block| (block, note)).ok_or_else(|| gone(&name))
+            restore(planned, found, hash).await.map(restored).ok_or_else(|| gone(&name))
         }
         (None, Some(given), _) => given,
         (None, None, Some(invitation)) => fetch(planned, found, invitation).await,
-        (None, None, None) => make(context, planned),
+        (None, None, None) => find_or_make(context, planned, found).await,
     };
     let (block, note) = match obtained {
         Ok(obtained) => obtained,
@@ -86,10 +87,25 @@ pub(super) async fn ensure(
         map.annotations_mut().insert(annotation::CREATED_FOR.to_owned(), uid);
     }
     match context.applier.create(&map).await? {
-        Created::New(map) => Ok(read(&map, recorded.as_deref(), invitation)
+        Created::New(map) => Ok(read(&map, recorded.as_deref(), sharing)
             .map(|genesis| Genesis { note: Some(note), ..genesis })),
         // Another writer was faster: its block counts.
-        Created::Existing(map) => Ok(read(&map, recorded.as_deref(), invitation)),
+        Created::Existing(map) => Ok(read(&map, recorded.as_deref(), sharing)),
+    }
+}
+
+fn restored(block: Block) -> (Block, Note) {
+    (block, Note::normal("GenesisRestored", "restored the genesis block from a node"))
+}
+
+fn refusal(error: &FoundingError) -> Finding {
+    match error {
+        FoundingError::NoConsent | FoundingError::Lost => {
+            Finding::no(kind::CONFIG, "LedgerMissing", error.to_string())
+        }
+        FoundingError::Other { .. } => {
+            Finding::no(kind::CONFIG, "GenesisAltered", error.to_string())
+        }
     }
 }
 
@@ -120,6 +136,20 @@ async fn fetch(
     }
 }
 
+/// A node may still have the ledger that the spec names.
+async fn find_or_make(
+    context: &Context,
+    planned: &Planned,
+    found: &Found,
+) -> Result<(Block, Note), Finding> {
+    if let Some(hash) = planned.desired.sharing.genesis.hash()
+        && let Some(block) = restore(planned, found, hash).await
+    {
+        return Ok(restored(block));
+    }
+    make(context, planned)
+}
+
 fn make(context: &Context, planned: &Planned) -> Result<(Block, Note), Finding> {
     if !planned.desired.sharing.is_founder() || planned.desired.orderers.is_empty() {
         return Err(report::waiting(format!(
@@ -130,11 +160,16 @@ fn make(context: &Context, planned: &Planned) -> Result<(Block, Note), Finding> 
             planned.desired.id
         )));
     }
+    let sharing = &planned.desired.sharing;
+    check_consent(sharing).map_err(|error| refusal(&error))?;
     let profile = planned.desired.profile(context.now());
     let profile = profile.map_err(|error| report::invalid(weft_model::text::report(&error)))?;
     let block = genesis::block(&profile);
     let block = block.map_err(|error| report::invalid(weft_model::text::report(&error)))?;
-    Ok((block, Note::normal("GenesisCreated", "created the genesis block")))
+    let advice =
+        config_block_hash(&block).and_then(|hash| spent_consent(sharing, &hash.to_string()));
+    let advice = advice.map(|advice| format!("; {advice}")).unwrap_or_default();
+    Ok((block, Note::normal("GenesisCreated", format!("created the genesis block{advice}"))))
 }
 
 /// The genesis block of a channel that was created by other means, from a ConfigMap of the user's.
@@ -142,13 +177,13 @@ async fn given(
     context: &Context,
     namespace: &str,
     channel: &str,
-    invitation: Option<&Invitation>,
+    sharing: &Sharing,
 ) -> Result<Option<Result<(Block, Note), Finding>>, ReconcileError> {
     let selector = format!("{}={channel}", label::CHANNEL_GENESIS);
     let maps = context.applier.list::<ConfigMap>(namespace, &selector).await?;
     Ok(maps.first().map(|map| {
         let text = format!("took the genesis block over from ConfigMap {}", map.name_any());
-        Ok((read(map, None, invitation)?.block, Note::normal("GenesisAdopted", text)))
+        Ok((read(map, None, sharing)?.block, Note::normal("GenesisAdopted", text)))
     }))
 }
 
@@ -158,11 +193,7 @@ pub fn block_of(map: &ConfigMap) -> Option<Block> {
     Block::decode(Bytes::from(bytes.0.clone())).ok()
 }
 
-fn read(
-    map: &ConfigMap,
-    recorded: Option<&str>,
-    invitation: Option<&Invitation>,
-) -> Result<Genesis, Finding> {
+fn read(map: &ConfigMap, recorded: Option<&str>, sharing: &Sharing) -> Result<Genesis, Finding> {
     let block = block_of(map);
     let hash = block.as_ref().and_then(config_block_hash);
     let (Some(block), Some(hash)) = (block, hash) else {
@@ -170,7 +201,7 @@ fn read(
         return Err(Finding::no(kind::CONFIG, "GenesisUnusable", text));
     };
     let hash = hash.to_string();
-    match (recorded, invitation) {
+    match (recorded, &sharing.invitation) {
         (Some(expected), _) if expected != hash => {
             let text = format!(
                 "ConfigMap {} has another genesis block ({hash}) than the channel was created \
@@ -188,6 +219,7 @@ fn read(
             Err(Finding::no(kind::CONFIG, "GenesisAltered", text))
         }
         _ => {
+            check_hash(sharing, &hash).map_err(|error| refusal(&error))?;
             let created_for = map.annotations().get(annotation::CREATED_FOR).cloned();
             Ok(Genesis { block, hash, created_for, note: None })
         }

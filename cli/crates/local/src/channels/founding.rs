@@ -10,6 +10,7 @@ use weft_converge::channel::invited_genesis;
 use weft_model::Channel;
 use weft_model::channel_config::{self, DesiredChannel};
 use weft_plan::Waiting;
+use weft_plan::founding::{FoundingError, check_consent, check_hash, spent_consent};
 use weft_protos::common::Block;
 use weft_types::block::config_block_hash;
 
@@ -36,6 +37,30 @@ pub(crate) fn found_channel(
     let desired = desired_channel(local, channel)?;
     let (genesis, made) = ensure_genesis(local, channel, &desired)?;
     Ok(Founded { desired, genesis, made })
+}
+
+/// Checks what the manifest says about its ledgers before a run makes keys, which would be in the way
+/// of a restore.
+pub(crate) fn check_ledgers(local: &LocalNetwork) -> Result<(), LocalError> {
+    for channel @ Channel { id, sharing, .. } in &local.network.channels {
+        if let Some(record) = local.state.channels.get(id.as_str()) {
+            check_hash(sharing, &record.genesis).map_err(|error| refusal(channel, &error))?;
+            note_spent_consent(local, channel, &record.genesis);
+        } else if sharing.is_founder() && !local.layout.genesis(id).exists() {
+            check_consent(sharing).map_err(|error| refusal(channel, &error))?;
+        }
+    }
+    Ok(())
+}
+
+fn refusal(channel: &Channel, error: &FoundingError) -> LocalError {
+    LocalError::Channel { channel: channel.id.clone(), what: error.to_string() }
+}
+
+fn note_spent_consent(local: &LocalNetwork, channel: &Channel, hash: &str) {
+    if let Some(advice) = spent_consent(&channel.sharing, hash) {
+        local.progress.note(&format!("channel {}: {advice}", channel.id));
+    }
 }
 
 /// Stores the genesis block of an invitation. Until the orderers give it, returns why they do not.
@@ -104,7 +129,9 @@ fn ensure_genesis(
         let reason = "it is not the channel's genesis block; put that one back";
         return Err(LocalError::Block { path, reason: reason.to_owned() });
     }
+    check_hash(&channel.sharing, &hash).map_err(|error| refusal(channel, &error))?;
     if recorded.is_none() {
+        note_spent_consent(local, channel, &hash);
         let record = ChannelRecord { genesis: hash, height: 0 };
         local.state.channels.insert(channel.id.to_string(), record);
     }
@@ -116,6 +143,7 @@ fn make_genesis(
     channel: &Channel,
     desired: &DesiredChannel,
 ) -> Result<Block, LocalError> {
+    check_consent(&channel.sharing).map_err(|error| refusal(channel, &error))?;
     let block = genesis::block(&desired.profile(local.now)?).map_err(|source| {
         channel_config::ChannelConfigError::Genesis { channel: channel.id.clone(), source }
     })?;

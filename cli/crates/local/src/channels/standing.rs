@@ -11,7 +11,7 @@ use weft_model::channel_config::{DesiredChannel, Edit, own_differences};
 use weft_model::sharing::ProposalId;
 use weft_model::text::escaped;
 use weft_plan::Waiting;
-use weft_plan::consortium::exclusion::NOT_A_MEMBER;
+use weft_plan::consortium::exclusion::{NOT_A_MEMBER, OUTDATED_KEYS};
 use weft_plan::facts::OrdererChannel;
 
 use crate::error::LocalError;
@@ -211,7 +211,7 @@ pub(crate) fn channel_notes(
     if let Standing::Passing(waiting) | Standing::UpToOthers(waiting) = standing {
         notes.push(match waiting.reason {
             NOT_A_MEMBER if outcome.exclusion.is_some() => {
-                Waiting::new(NOT_A_MEMBER, format!("{REFUSED}; {REFUSED_REMEDY}"))
+                Waiting::new(NOT_A_MEMBER, format!("{REFUSED}; {REFUSED_REMEDY}; {OUTDATED_KEYS}"))
             }
             NEEDS_SIGNATURES => unsigned(
                 waiting,

@@ -31,7 +31,7 @@ fn options(directory: &Path, version: &str, code: &str) -> UpOptions {
         ("LedgerNetwork", "net", "ordering: {replicas: 1}, addresses: [{from: b, to: localhost}]"),
         ("Organization", "org1", "networkRef: net, mspId: Org1MSP"),
         ("Organization", "org2", "networkRef: net, mspId: Org2MSP, external: {}"),
-        ("Channel", "supply", "networkRef: net, organizations: [org2, org1]"),
+        ("Channel", "supply", "networkRef: net, organizations: [org2, org1], genesisHash: new"),
         ("Chaincode", "asset", contract.as_str()),
     ];
     let documents = objects.map(|(kind, name, spec)| {
@@ -74,6 +74,39 @@ fn a_partner_gets_no_keys_and_no_nodes() {
     assert_eq!(Vec::from_iter(names), ["peer0.org1", "orderer0"]);
     assert!(nodes.iter().all(|node| node.shortcuts == network.addresses));
     assert_eq!(network.addresses.len(), 1);
+}
+
+#[tokio::test]
+async fn a_ledger_with_a_partner_is_founded_only_on_consent() {
+    let directory = tempfile::tempdir().unwrap();
+    let options = options(directory.path(), "1", "");
+    let file = &options.manifest[0];
+    let consenting = fs::read_to_string(file).unwrap();
+    let write = |field: &str| fs::write(file, consenting.replace(", genesisHash: new", field));
+    let refusal =
+        async || report(&Runner::planned(&options, Arc::new(Silent)).await.map(drop).unwrap_err());
+    let other = format!(", genesisHash: {}", "a".repeat(64));
+
+    for field in ["", &other] {
+        write(field).unwrap();
+        let said = refusal().await;
+        assert!(said.contains("restore a backup") && said.contains("genesisHash: new"), "{said}");
+        assert!(!Layout::new(options.folder.clone()).organization("org1").exists());
+    }
+    // A run without a plan does not found it either.
+    let (mut local, channel) = prepared(&options);
+    found_channel(&mut local, &channel).map(drop).unwrap_err();
+    drop(local);
+
+    for field in [", genesisHash: new", ""] {
+        write(field).unwrap();
+        let (mut local, channel) = prepared(&options);
+        found_channel(&mut local, &channel).map(drop).unwrap();
+        local.state.save(&local.layout).unwrap();
+    }
+    write(&other).unwrap();
+    let said = refusal().await;
+    assert!(said.contains("but spec.genesisHash names"), "{said}");
 }
 
 #[tokio::test]

@@ -79,7 +79,7 @@ pub async fn invited_genesis(
             Err(error) => waiting = unreachable(weft_model::text::report(&error)),
         }
     }
-    Err(if is_refused { Exclusion::Outside.waiting() } else { waiting })
+    Err(if is_refused { Exclusion::of_newcomer() } else { waiting })
 }
 
 /// Whether a block has this header, and the content that the header names.

@@ -14,7 +14,7 @@ use super::checker::Checker;
 use crate::manifest::Object;
 use crate::membership::read_answer;
 use crate::problem::ObjectId;
-use crate::sharing::{Decision, Invitation, ObjectNames, ProposalId, Sharing};
+use crate::sharing::{Decision, Genesis, Invitation, ObjectNames, ProposalId, Sharing};
 
 impl Checker {
     /// The number of peers that an organization runs here.
@@ -49,6 +49,12 @@ impl Checker {
             );
             self.waits(object, "spec.invitation", message);
         }
+        if let (Some(named), Some(invitation)) = (&spec.genesis_hash, &spec.invitation)
+            && *named != invitation.genesis_hash
+        {
+            let message = "spec.invitation names another ledger: leave it out";
+            self.problem(object, "spec.genesisHash", message);
+        }
         let invitation = match &spec.invitation {
             Some(invitation) => self.invitation(object, invitation).map(Some),
             None => Some(None),
@@ -59,6 +65,7 @@ impl Checker {
         }
         let mut sharing = Sharing {
             ordering_elsewhere: ordering.external.is_some() && !ordering.shared,
+            genesis: Genesis::of(spec),
             invitation: invitation?,
             consents_to_consenters: spec.standing_consent == Some(StandingConsent::Consenters),
             decisions: decisions.into_iter().collect::<Option<_>>()?,

@@ -106,6 +106,19 @@ fn shared_ordering_takes_any_number_of_orderers_and_any_stakes() {
 }
 
 #[test]
+fn a_genesis_hash_is_new_or_a_hash_that_agrees_with_the_invitation() {
+    let hash = "a".repeat(64);
+    let network = checked(&with_channel(&format!("genesisHash: {hash}"))).unwrap();
+    assert_eq!(network.channels[0].sharing.genesis.hash(), Some(hash.as_str()));
+    assert_refused(&with_channel("genesisHash: old"), &["spec.genesisHash", "new, or a hash"]);
+
+    let invitation = invitation(&Org::new("OrdererMSP").tls_ca.certificate().pem());
+    checked(&with_channel(&format!("genesisHash: {hash}, {invitation}"))).unwrap();
+    let founding = with_channel(&format!("genesisHash: new, {invitation}"));
+    assert_refused(&founding, &["spec.genesisHash", "names another ledger"]);
+}
+
+#[test]
 fn an_invitation_and_decisions_are_parsed() {
     let root = Org::new("OrdererMSP").tls_ca.certificate().clone();
     let decisions = format!(

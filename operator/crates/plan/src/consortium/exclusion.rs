@@ -10,6 +10,15 @@ use crate::facts::OrdererFacts;
 /// The reason of a condition for an owner that the channel does not have.
 pub const NOT_A_MEMBER: &str = "NotAMember";
 
+/// A cause of refusals that the refused owner cannot see, with the way back. Its config ends with its
+/// backup, and the later blocks are given only to keys that the channel knows.
+pub const OUTDATED_KEYS: &str = "if you restored a backup, a rollover may have replaced your CAs \
+                                 since: restore a newer backup, or have the other members remove \
+                                 your MSP ids and admit you again";
+
+const OUTSIDE: &str = "the channel's orderers refuse this owner: the members have not admitted it \
+                       yet, or have removed it";
+
 /// The other owners' orderers refuse this one, and it cannot order without them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exclusion {
@@ -43,15 +52,17 @@ impl Exclusion {
     /// What the owner waits for.
     pub fn waiting(self) -> Waiting {
         let message = match self {
-            Exclusion::Outside => {
-                "the channel's orderers refuse this owner: the members have not admitted it yet, \
-                 or have removed it"
-            }
+            Exclusion::Outside => OUTSIDE,
             Exclusion::Stalemate => {
                 "the other owners' orderers refuse this owner, although they cannot have removed it \
                  without its consenters; ask whether they were restored from before its admission"
             }
         };
-        Waiting::new(NOT_A_MEMBER, message)
+        Waiting::new(NOT_A_MEMBER, format!("{message}; {OUTDATED_KEYS}"))
+    }
+
+    /// What an owner waits for that is refused even the genesis block.
+    pub fn of_newcomer() -> Waiting {
+        Waiting::new(NOT_A_MEMBER, OUTSIDE)
     }
 }

@@ -75,6 +75,9 @@ fn on_ledgers(change: &FieldChange) -> Option<&'static str> {
         ("spec.organizations", Include(_)) => "it can read the channel's whole ledger",
         ("spec.organizations", Exclude(_)) => "it can no longer read or write the channel",
         ("spec.external", Add) => "its peers here stop, and its administrator no longer signs here",
+        ("spec.genesisHash", Set { value, .. }) if *value == "new" => {
+            "a new ledger is founded whenever none is here"
+        }
         ("spec.standingConsent", Set { value, .. }) if value.is_null() => {
             "other owners' changes of their consenters wait for an approval here"
         }

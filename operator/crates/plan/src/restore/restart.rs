@@ -32,6 +32,7 @@ use weft_types::{ChannelId, MspId};
 use super::chain::ChainEnd;
 use super::others::{Others, Source};
 use super::signs::Signs;
+use crate::consortium::exclusion::OUTDATED_KEYS;
 use crate::consortium::seating::quorum_of;
 use crate::facts::OrdererChannel;
 
@@ -95,6 +96,8 @@ pub enum Obstacle {
         height: u64,
         /// The members, each with the reason.
         members: BTreeMap<MspId, String>,
+        /// Whether every call failed. A refused certificate can look like a node that is down.
+        may_be_locked_out: bool,
     },
     /// Ledgers are on another branch than the backup.
     #[error(
@@ -186,6 +189,11 @@ impl Obstacle {
     /// The obstacle with its remedy and its causes. `consent` says how a person accepts a loss.
     pub fn explain(&self, consent: &str) -> String {
         match self {
+            Obstacle::Unheard { members, may_be_locked_out: true, .. } => format!(
+                "{self}; wait for them, use a newer backup, or accept the loss with {consent}. If \
+                 their nodes run, neither waiting nor accepting helps; {OUTDATED_KEYS} ({})",
+                reasons(members)
+            ),
             Obstacle::Unheard { members, .. } => format!(
                 "{self}; wait for them, use a newer backup, or accept the loss with {consent} ({})",
                 reasons(members)
@@ -310,7 +318,8 @@ impl Findings {
         let mut members = self.unheard(owner.signs);
         members.retain(|msp_id, _| matters(msp_id));
         if !members.is_empty() {
-            return Err(Obstacle::Unheard { channel, height, members });
+            let may_be_locked_out = self.heights.is_empty() && !self.failures.is_empty();
+            return Err(Obstacle::Unheard { channel, height, members, may_be_locked_out });
         }
         if self.at_own_peers > height {
             return Err(Obstacle::Gap { channel, first: height, last: self.at_own_peers - 1 });

@@ -9,7 +9,8 @@ use weft_api::ChannelSpec;
 use weft_config::keys;
 use weft_model::manifest::Manifest;
 use weft_model::membership::read_answer;
-use weft_types::MspId;
+use weft_model::sharing::Genesis;
+use weft_types::{ChannelId, MspId};
 
 use super::others::Others;
 
@@ -75,6 +76,9 @@ impl Signs {
         if spec.standing_consent.is_some() {
             self.add(format!("{origin} has standingConsent"));
         }
+        if Genesis::of(spec).hash().is_some() {
+            self.add(format!("{origin} has genesisHash"));
+        }
     }
 
     /// Adds a sign that names no member, as a clause.
@@ -122,4 +126,40 @@ impl Signs {
             .as_deref()
             .filter(|_| !others.exist() && self.admitted_later(others).is_empty())
     }
+}
+
+/// A manifest in which a restore would find no sign of a channel's first partner.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "failed to admit the first partner to {channel}: the manifest does not say that the ledger is \
+     shared, so the restore of an earlier backup would fork it. Add this to the Channel {channel}, \
+     apply the manifest, and admit again:\n  spec:\n    genesisHash: \"{genesis_hash}\""
+)]
+pub struct Unshared {
+    channel: ChannelId,
+    genesis_hash: String,
+}
+
+/// Checks that a channel without another owner may get one. `manifest` may have several networks.
+///
+/// # Errors
+/// [`Unshared`].
+pub fn check_first_admission(
+    manifest: &Manifest,
+    channel: &ChannelId,
+    genesis_hash: &str,
+) -> Result<(), Unshared> {
+    let described = manifest.channels.iter().find(|object| object.name == channel.as_str());
+    let is_its_network = |name: &str| described.is_some_and(|it| it.spec.network_ref == name);
+    let mut written = manifest.clone();
+    written.networks.retain(|network| is_its_network(&network.name));
+    written.organizations.retain(|organization| is_its_network(&organization.spec.network_ref));
+    // Commands record decisions with the network's state, so they are lost with it.
+    written.channels.iter_mut().for_each(|object| object.spec.decisions.clear());
+    let mut signs = Signs::default();
+    signs.add_manifest("the manifest", &written, channel.as_str());
+    if signs.exist() {
+        return Ok(());
+    }
+    Err(Unshared { channel: channel.clone(), genesis_hash: genesis_hash.to_owned() })
 }

@@ -9,7 +9,7 @@ use weft_model::manifest::Manifest;
 use weft_protos::common::{Block, Envelope};
 use weft_testkit::{Network, OrdererNode, Org, tx};
 use weft_types::block::metadata;
-use weft_types::{MspId, Signer};
+use weft_types::{ChannelId, MspId, Signer};
 
 use super::*;
 
@@ -296,4 +296,39 @@ fn only_verified_blocks_extend_a_chain_and_their_configs_name_the_next_sources()
     let replayed: Envelope =
         weft_protos::ext::decode("envelope", moved.data.as_ref().unwrap().data[0].clone()).unwrap();
     assert!(end.extend(tx::next_block(&moved, 3, &[replayed], orderer)).is_err());
+}
+
+#[test]
+fn an_owner_that_nobody_answers_is_told_of_a_rollover() {
+    let explain = |scene: &Scene| scene.decide().unwrap_err().explain("consent");
+    let mut scene = Scene::raft(3, 1).reporting(NodeKind::Peer, None);
+    assert!(!explain(&scene).contains("rollover"), "an orderer accepts its keys");
+
+    let sources = std::mem::take(&mut scene.findings.heights).into_keys();
+    scene.findings.failures = sources.map(|source| (source, "forbidden".to_owned())).collect();
+    let said = explain(&scene);
+    assert!(said.contains("rollover") && said.contains("admit you again"), "{said}");
+}
+
+#[test]
+fn the_first_admission_needs_a_sign_that_outlives_the_state() {
+    let hash = "a".repeat(64);
+    let check = |manifest: &str| {
+        let channel = ChannelId::new(CHANNEL).unwrap();
+        check_first_admission(&Manifest::parse(manifest).unwrap(), &channel, &hash)
+    };
+    let with_channel = |field: &str| MANIFEST.replace("[org1]", &format!("[org1], {field}"));
+    let shared = MANIFEST.replace("replicas: 1", "shared: true");
+    let other_network = shared.split("---").next().unwrap().replace("name: net", "name: two");
+
+    let refusal = check(MANIFEST).unwrap_err().to_string();
+    assert!(refusal.contains("shared") && refusal.contains(&hash), "{refusal}");
+    check(&with_channel("genesisHash: new")).unwrap_err();
+    check(&with_channel(&format!("decisions: [{{reject: {}}}]", "a".repeat(32)))).unwrap_err();
+    check(&format!("{MANIFEST}---{other_network}")).unwrap_err();
+
+    check(&shared).unwrap();
+    check(&with_channel(&format!("genesisHash: {hash}"))).unwrap();
+    check(&with_channel("standingConsent: Consenters")).unwrap();
+    check(&MANIFEST.replace("[org1]", "[org1, later]")).unwrap();
 }
