@@ -277,7 +277,7 @@ sim: deps ## simulate SEEDS (10000) of each consensus type, and of a channel's o
 	WEFT_SIM_SEEDS=$(SEEDS) cargo test --locked --release -p weft-endorsing --test schedule
 	WEFT_SIM_SEEDS=$(SEEDS) cargo test --locked --release -p weft-plan --lib consortium::tests::simulation -- --nocapture
 	WEFT_SIM_SEEDS=$$(($(SEEDS) / 10)) $(SIM) --lib survive -- --nocapture
-	WEFT_SIM_SEEDS=$$(($(SEEDS) / 10)) cargo test --locked --release -p weft-simulator random_histories -- --nocapture
+	WEFT_SIM_SEEDS=$$(($(SEEDS) / 10)) cargo test --locked --release -p weft-simulator _histories -- --nocapture
 
 crosscheck: deps ## compare SM2, SM3, SM4 and the tables of P-256 with other implementations on CASES (1000000); constant time
 	@.ci/deps clients

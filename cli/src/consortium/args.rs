@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use weft_local::DEFAULT_MANIFEST;
+use weft_model::sharing::ProposalId;
 
 /// Commands on the members of a channel.
 #[derive(Debug, Subcommand)]
@@ -23,6 +24,9 @@ pub enum MemberCommand {
     Admit {
         /// The file of the answer, or a mail that contains it; - for standard input.
         answer: PathBuf,
+        /// Consent to an item by which the admission differs from a standard one. Repeat it for each.
+        #[arg(long, value_name = "ITEM")]
+        accept: Vec<ProposalId>,
         /// The channel, and whether to act.
         #[command(flatten)]
         change: ChangeArgs,
@@ -54,6 +58,9 @@ pub enum ProposalCommand {
         /// The proposal.
         #[command(flatten)]
         which: ProposalArgs,
+        /// Consent to an item by which the admission differs from a standard one. Repeat it for each.
+        #[arg(long, value_name = "ITEM")]
+        accept: Vec<ProposalId>,
         /// Do not ask on a terminal, even after a warning.
         #[arg(long)]
         yes: bool,

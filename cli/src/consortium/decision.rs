@@ -13,7 +13,7 @@ use weft_model::sharing::ProposalId;
 use weft_model::text::report;
 use weft_plan::consortium::change::Change;
 use weft_plan::consortium::definitions::{self, Definition};
-use weft_plan::consortium::{lockout, settings};
+use weft_plan::consortium::{lockout, settings, unusual};
 use weft_protos::board::Step;
 use weft_protos::board::step::Action;
 use weft_protos::common::{Config, ConfigGroup};
@@ -240,15 +240,23 @@ impl Decision {
         self.description.brief(&format!("`{} proposal show {}`", view.program, self.target.id()))
     }
 
-    /// No owner signs a change that locks everybody out, so nobody should wait for that.
+    /// No owner signs a lockout, or an item that nobody has accepted, so nobody should wait for that.
     fn check(&self, view: &ChannelView) -> Result<(), CommandError> {
         let (Intent::Sign, Target::Config(change)) = (&self.intent, &self.target) else {
             return Ok(());
         };
-        match lockout::of(view.bundle.config(), change.after()) {
-            Some(why) => Err(format!("refused to sign proposal {}: {why}", change.id()).into()),
-            None => Ok(()),
-        }
+        let accepted = Vec::from_iter(self.spec.accept.iter().filter_map(|id| id.parse().ok()));
+        let items = unusual::unaccepted(&view.bundle, change, &accepted);
+        let items = items.iter().map(|item| format!("\n  {}: --accept {}", item.text, item.id));
+        let why =
+            match (lockout::of(view.bundle.config(), change.after()), items.collect::<String>()) {
+                (Some(why), _) => why,
+                (None, items) if items.is_empty() => return Ok(()),
+                (None, items) => {
+                    format!("it is no standard admission; consent to each item:{items}")
+                }
+            };
+        Err(format!("refused to sign proposal {}: {why}", change.id()).into())
     }
 
     async fn follow(&self, view: &mut ChannelView) -> Result<Effect, CommandError> {

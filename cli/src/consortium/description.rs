@@ -9,7 +9,7 @@ use weft_model::membership::fingerprint;
 use weft_model::text::{counted, escaped, report};
 use weft_plan::changes::{self, Purposes};
 use weft_plan::consortium::change::Change;
-use weft_plan::consortium::risks;
+use weft_plan::consortium::{risks, tolerance, unusual};
 use weft_protos::common::ConfigUpdate;
 use weft_protos::ext::decode;
 
@@ -32,6 +32,9 @@ pub(super) struct Description {
     pub(super) details: usize,
     /// The fingerprints of the MSPs that it adds or changes, by MSP id.
     pub(super) msp_fingerprints: BTreeMap<String, String>,
+    /// Whose failure the channel survives afterwards, once every seat is taken.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) tolerance: Option<String>,
     pub(super) warnings: Vec<String>,
 }
 
@@ -72,15 +75,20 @@ impl Description {
             Vec::new()
         });
         warnings.extend(risks::of_change(bundle, change.after(), &definitions));
+        let items = unusual::unaccepted(bundle, change, &[]).into_iter();
+        warnings.extend(items.map(|item| format!("unusual item {}: {}", item.id, item.text)));
         // The risks say so if the config after it is invalid.
         let after = Bundle::new(bundle.channel_id().clone(), change.after().clone());
         let before = fingerprints(bundle);
+        let tolerance =
+            after.as_ref().ok().map(|after| escaped(&tolerance::seated(after).sentence));
         let mut msp_fingerprints = after.map(|after| fingerprints(&after)).unwrap_or_default();
         msp_fingerprints.retain(|msp_id, after| before.get(msp_id) != Some(&*after));
         Description {
             changes: as_text(words),
             details: count_details(&changes::purposes(bundle, change.after()), words),
             msp_fingerprints,
+            tolerance,
             warnings: as_text(&warnings),
             ..Description::default()
         }
@@ -114,6 +122,7 @@ impl Description {
         for (msp_id, msp) in &self.msp_fingerprints {
             lines.push(format!("fingerprint of {msp_id}: {msp}"));
         }
+        lines.extend(self.tolerance.iter().map(|sentence| format!("afterwards {sentence}")));
         lines.join("\n") + "\n"
     }
 }

@@ -10,6 +10,7 @@ use weft_model::channel_config::{seats, shared};
 use weft_model::membership::{
     AnswerFile, ConsensusOptions, Contract, FileKind, InvitationFile, Terms, fingerprint,
 };
+use weft_model::sharing::ProposalId;
 use weft_model::text::escaped;
 use weft_plan::consortium::change::Change;
 use weft_plan::consortium::{ledger_spec, settings, tolerance};
@@ -46,7 +47,9 @@ pub async fn member<S: Site>(
             join::write_manifest(&args, S::PLACE, output)
         }
         MemberCommand::Join(args) => join::join(site, &args, output).await,
-        MemberCommand::Admit { answer, change } => admit(site, &answer, &change, output).await,
+        MemberCommand::Admit { answer, accept, change } => {
+            admit(site, &answer, &accept, &change, output).await
+        }
         MemberCommand::List(on) => {
             let view = ChannelView::open(site, on.channel.as_deref()).await?;
             let listing = Listing::of(&view.bundle, &view.channel);
@@ -150,6 +153,7 @@ fn missing_consent(channel: &OwnChannel) -> Option<String> {
 async fn admit(
     site: &impl Site,
     answer: &Path,
+    accept: &[ProposalId],
     args: &ChangeArgs,
     output: Output,
 ) -> Result<(), CommandError> {
@@ -159,7 +163,8 @@ async fn admit(
     answer.check(&view.bundle, &view.genesis_hash, now())?;
     let after = shared::admit(&view.bundle, &answer.newcomer)?;
     Bundle::new(view.channel.id.clone(), after.clone())?;
-    let spec = DecisionSpec { admit: Some(answer.text.clone()), ..DecisionSpec::default() };
+    let accept = accept.iter().map(ToString::to_string).collect();
+    let spec = DecisionSpec { admit: Some(answer.text.clone()), accept, ..DecisionSpec::default() };
     let mut decision = proposal(&view, spec, after).await?;
     let description = &mut decision.description;
     description.fingerprint = Some(answer.fingerprint.clone());

@@ -57,14 +57,14 @@ pub async fn proposal<S: Site>(
             let (view, open) = find(site, &which).await?;
             show(&view, &open, output).await
         }
-        ProposalCommand::Approve { which, yes } => {
-            decide(site, &which, Intent::Sign, Confirm::unless(yes), output).await
+        ProposalCommand::Approve { which, accept, yes } => {
+            decide(site, &which, Intent::Sign, &accept, Confirm::unless(yes), output).await
         }
         ProposalCommand::Reject(which) => {
-            decide(site, &which, Intent::Reject, Confirm::Never, output).await
+            decide(site, &which, Intent::Reject, &[], Confirm::Never, output).await
         }
         ProposalCommand::Withdraw(which) => {
-            decide(site, &which, Intent::Withdraw, Confirm::Never, output).await
+            decide(site, &which, Intent::Withdraw, &[], Confirm::Never, output).await
         }
         ProposalCommand::Export { which, out } => {
             let (view, open) = find(site, &which).await?;
@@ -211,6 +211,7 @@ async fn decide(
     site: &impl Site,
     which: &ProposalArgs,
     intent: Intent,
+    accept: &[ProposalId],
     confirm: Confirm,
     output: Output,
 ) -> Result<(), CommandError> {
@@ -240,6 +241,7 @@ async fn decide(
     let mut description = Description::of_open(&view, &open).await;
     if intent == Intent::Sign {
         spec.approve = Some(id.clone());
+        spec.accept = accept.iter().map(ToString::to_string).collect();
     } else {
         spec.reject = Some(id.clone());
         description.warnings.clear();
@@ -248,6 +250,15 @@ async fn decide(
                            signature may still be able to use it";
             description.warnings.push(warning.to_owned());
         }
+    }
+    // An approval overrules a rejection only in a manifest that has both.
+    let has_rejection = |decision: &DecisionSpec| decision.reject.as_ref() == Some(id);
+    if intent == Intent::Sign
+        && view.channel.is_among(&open.status.rejected)
+        && !view.channel.spec.decisions.iter().any(has_rejection)
+    {
+        let rejection = DecisionSpec { reject: Some(id.clone()), ..DecisionSpec::default() };
+        site.decide(&view.channel.id, rejection).await?;
     }
     // The id names the change, so only a warning is news.
     let confirm = if description.warnings.is_empty() { Confirm::Never } else { confirm };

@@ -70,6 +70,11 @@ pub struct DecisionSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 200_000))]
     pub carry: Option<String>,
+    /// The ids of the items by which an admission differs from a standard one, as `weft proposal show`
+    /// prints them. This owner signs an admission only if each of its items is accepted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(regex(pattern = PROPOSAL_ID)))]
+    pub accept: Vec<String>,
     /// The version of the channel's list of members when this was decided. An old decision does not
     /// propose again.
     #[serde(default, skip_serializing_if = "Option::is_none")]

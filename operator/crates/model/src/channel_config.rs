@@ -6,6 +6,7 @@
 //! changes by one member an update (Fabric: `orderer/consensus/etcdraft/membership.go`), so a
 //! network that grows from three orderers to five takes two updates; everything else fits into one.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use weft_api::CryptoSuite;
@@ -441,13 +442,20 @@ fn own_ordering_edits(bundle: &Bundle, desired: &DesiredChannel) -> Vec<Edit> {
     if found.endpoints != endpoints(bundle, desired) {
         edits.push(Edit::Endpoints);
     }
-    // A company that is leaving keeps its name, so that its orderers leave with it.
-    let has_members = desired.own_members().next().is_some();
-    let is_named = || seats::company_of(bundle, msp_id).iter().eq(desired.own_members());
-    if has_members && !desired.orders_alone(bundle) && !is_named() {
+    let named = seats::company_of(bundle, msp_id);
+    let is_named = company(bundle, desired).iter().all(|member| named.contains(member));
+    if !desired.orders_alone(bundle) && !is_named {
         edits.push(Edit::Company);
     }
     edits
+}
+
+/// The members that the own orderers should name. Orderers name only members that have signed for
+/// them, and drop none that stays, so that they leave with their company.
+fn company(bundle: &Bundle, desired: &DesiredChannel) -> BTreeSet<MspId> {
+    let named = seats::company_of(bundle, &desired.orderer_msp_id);
+    let all = named.into_iter().chain(desired.own_members().cloned());
+    all.filter(|msp_id| member_of(bundle, msp_id).is_some()).collect()
 }
 
 fn apply_one(
@@ -459,7 +467,7 @@ fn apply_one(
     let edited = |source| ChannelConfigError::Edit { channel: desired.id.clone(), source };
     let done = match edit {
         Edit::AddMember(id) => match desired.members.get(id) {
-            Some(member) => edit::add_application_org(config, &member.profile(id)),
+            Some(member) => shared::add_member(config, before, id, member),
             None => Ok(()),
         },
         Edit::RemoveMember(id) => match group_of(before, id) {
@@ -476,8 +484,8 @@ fn apply_one(
         Edit::Company => match desired.own_ordering(before) {
             Some(found) => {
                 let group = format!("{}/{}", seats::ORDERER_GROUP, found.org.name);
-                let rule = seats::owner_rule(desired.own_members());
-                edit::set_policy(config, &group, seats::OWNER_POLICY, &rule)
+                let rule = seats::owner_rule(&company(before, desired));
+                edit::set_policy(config, &group, weft_config::company::OWNER_POLICY, &rule)
             }
             None => Ok(()),
         },

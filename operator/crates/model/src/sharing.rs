@@ -28,6 +28,8 @@ pub struct Sharing {
     pub consents_to_consenters: bool,
     /// This owner's decisions, the latest last.
     pub decisions: Vec<Decision>,
+    /// The ids of the unusual items of admissions that a person has accepted.
+    pub accepted: Vec<ProposalId>,
     /// The names used to report what to change in a manifest that lags.
     pub names: ObjectNames,
     /// Whether a new channel gets a capability that nodes of Fabric 2.5 know.

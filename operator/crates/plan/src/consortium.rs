@@ -17,6 +17,7 @@
 //! | [`seating`] | an owner's next change of the consenters |
 //! | [`consent`] | what a standing consent covers |
 //! | [`lockout`] | changes after which nobody could administer the channel |
+//! | [`unusual`] | what an admission contains beyond a standard one |
 //! | [`turn`] | the owner's stance on each proposal |
 //! | [`pending`] | what the owner waits for after its turn |
 //! | [`collected`] | signatures that were collected in files |
@@ -50,6 +51,7 @@ pub mod settings;
 pub mod statements;
 pub mod tolerance;
 pub mod turn;
+pub mod unusual;
 pub mod words;
 
 pub use review::Review;

@@ -5,6 +5,7 @@
 //! - [`Bundle`]: that tree, parsed and validated once, with the MSPs and policies it defines;
 //! - [`update`]: changes of it: computed, signed, authorized and applied;
 //! - [`transition`]: which configuration may follow another, above all for the consenter set;
+//! - [`company`]: what one member of a consortium may change alone;
 //! - [`genesis`]: the first configuration and the block that carries it;
 //! - [`configtx`]: the same from a profile of Fabric's `configtx.yaml`;
 //! - [`edit`]: common changes (an organization, a consenter, a batch size) on a copy of the tree;
@@ -25,6 +26,7 @@ pub mod application;
 pub mod block;
 pub mod bundle;
 pub mod capabilities;
+pub mod company;
 pub mod configtx;
 pub mod consensus;
 pub mod edit;

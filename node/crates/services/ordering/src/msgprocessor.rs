@@ -12,6 +12,7 @@
 
 use bytes::Bytes;
 use prost::Message as _;
+use weft_config::company::{self, Breach};
 use weft_config::transition::{self, TransitionError};
 use weft_config::update::{self, UpdateError};
 use weft_config::{Bundle, ConsensusState, OrdererConfig};
@@ -157,6 +158,9 @@ pub enum Rejection {
     /// The configuration of the update may not follow the present one.
     #[error("config update did not pass the consenters' checks: {0}")]
     Transition(#[source] Box<TransitionError>),
+    /// The update goes beyond what one company may change.
+    #[error(transparent)]
+    Record(Breach),
     /// This version does not run the consensus type of the new configuration.
     #[error("{0}")]
     Protocol(#[source] ProtocolError),
@@ -349,6 +353,7 @@ impl<'a> Processor<'a> {
         let parsed = ParsedEnvelope::from_envelope(config.clone()).map_err(Rejection::Malformed)?;
         self.filter(&parsed)?;
         self.check_consenters(&proposed.next)?;
+        self.check_record(&proposed.envelope, &proposed.next)?;
         self.check_cas(&proposed.next)?;
         self.check_migration(&proposed.next)?;
         Ok(Configured { envelope: config, next: proposed.next })
@@ -390,6 +395,10 @@ impl<'a> Processor<'a> {
             .validate_next(&config, self.at)
             .map_err(|error| Rejection::Update(Box::new(error)))?;
         self.check_consenters(&next)?;
+        // Fabric's consenters would vote for the block all the same.
+        if self.orderer()?.has_own_view_changes() {
+            self.check_record(&config, &next)?;
+        }
         Ok(next)
     }
 
@@ -468,6 +477,14 @@ impl<'a> Processor<'a> {
             Err(DeserializeError::Idemix { msp_id }) => Err(Rejection::Idemix { msp_id }),
             _ => Ok(()),
         }
+    }
+
+    fn check_record(&self, config: &ConfigEnvelope, next: &Bundle) -> Result<(), Rejection> {
+        let signed = config.last_update.as_ref().and_then(|it| update::update_of(it).ok());
+        let signatures = signed.and_then(|it| update::signed_data(&it).ok()).unwrap_or_default();
+        let policies = self.bundle.policies();
+        let is_signed = |path: &str| policies.evaluate(path, &signatures, self.at).is_ok();
+        company::check(self.bundle, next, is_signed).map_err(Rejection::Record)
     }
 
     fn check_consenters(&self, next: &Bundle) -> Result<(), Rejection> {

@@ -3,9 +3,12 @@
 
 use std::collections::BTreeMap;
 
+use futures::future::join_all;
 use weft_api::ProposalStatus;
 use weft_config::Bundle;
 use weft_config::statement::Statement;
+use weft_crypto::Certificate;
+use weft_model::channel_config::seats::Consenter;
 use weft_model::sharing::{Decision, ProposalId};
 use weft_plan::ConfigState;
 use weft_plan::consenters::Standing;
@@ -104,17 +107,25 @@ impl Consultation<'_> {
         let mut desired = view.input.desired.clone();
         let carried = collected::to_carry(self.collected, bundle, &boards.statements, now);
         desired.sharing.decisions.extend(carried);
-        let mut decided = decide(&Turn {
-            bundle,
-            genesis: &view.genesis_hash,
-            desired: &desired,
-            review,
-            admins: &view.admins(),
-            statements: &boards.statements,
-            orderers,
-            height: view.height(),
-            now,
-        })?;
+        let turn = |reached: &[Consenter]| {
+            decide(&Turn {
+                bundle,
+                genesis: &view.genesis_hash,
+                desired: &desired,
+                review,
+                admins: &view.admins(),
+                statements: &boards.statements,
+                orderers,
+                reaches: &|consenter| reached.contains(consenter),
+                height: view.height(),
+                now,
+            })
+        };
+        let mut decided = turn(&[])?;
+        let reached = reached(view, &decided.unreached).await;
+        if !reached.is_empty() {
+            decided = turn(&reached)?;
+        }
         debug_assert!(
             decided.statements.iter().all(|statement| review.own.contains(statement.author())),
             "an owner speaks only for its own organizations"
@@ -124,6 +135,20 @@ impl Consultation<'_> {
         self.boards = Some(boards);
         Ok(decided)
     }
+}
+
+/// The consenters that answer at their addresses with their keys. Each member has few proposals, and all
+/// are tried at once.
+async fn reached(view: &View<'_>, consenters: &[Consenter]) -> Vec<Consenter> {
+    let access = &view.access;
+    let tried = consenters.iter().map(async |consenter| {
+        let node = access.elsewhere(consenter.endpoint.clone(), consenter.owner.clone()?);
+        let call = async { access.node(&node)?.certificate().await };
+        let served = access.within(&node, "its certificate", call).await.ok()?;
+        let pinned = Certificate::from_channel_pem(&consenter.server_tls_cert).ok()?;
+        (served.public_key() == pinned.public_key()).then(|| consenter.clone())
+    });
+    join_all(tried).await.into_iter().flatten().collect()
 }
 
 /// Adds this owner's `changed` statements, and keeps the rest recent.

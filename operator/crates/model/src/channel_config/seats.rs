@@ -1,25 +1,22 @@
 //! Orderers of several companies: whose each consenter is, and how many a company may have.
 //!
-//! Two policies that nothing evaluates keep this in Fabric's config. `WeftSeats.ORG` in the orderer
-//! group has one rule for each seat of that organization, so only a vote changes it. Without it, an
-//! organization has as many seats as consenters. `WeftOwner` in an orderer organization names the
-//! members of the same company.
+//! Both are parts of the [company's record](weft_config::company). The policy with an organization's
+//! seats has one rule for each. Without it, an organization has as many seats as consenters.
 
 use bytes::Bytes;
 use prost::Message as _;
+use weft_config::company::{self, SEATS_PREFIX};
 use weft_config::edit::{self, EditError};
 use weft_config::genesis::{PolicyRule, PolicyRuleError};
 use weft_config::{Bundle, Endpoint, OrdererConfig, OrdererOrg, keys};
 use weft_crypto::Certificate;
 use weft_msp::{Principal, PrincipalRole};
 use weft_protos::common::signature_policy::{NOutOf, Type};
-use weft_protos::common::{Config, ConfigGroup, SignaturePolicy, SignaturePolicyEnvelope};
+use weft_protos::common::{
+    Config, ConfigGroup, ConfigPolicy, SignaturePolicy, SignaturePolicyEnvelope,
+};
 use weft_types::MspId;
 
-/// The name of the policy that names an orderer organization's company.
-pub const OWNER_POLICY: &str = "WeftOwner";
-/// The name of an organization's group follows this in the name of the policy with its seats.
-pub const SEATS_PREFIX: &str = "WeftSeats.";
 /// The path of the orderer group.
 pub(super) const ORDERER_GROUP: &str = "/Channel/Orderer";
 
@@ -106,8 +103,12 @@ fn tls_cas(orderer: &OrdererConfig) -> Vec<Issuer<'_>> {
 /// The seats that a vote has given an orderer organization; `None` if there was no such vote.
 pub fn granted(bundle: &Bundle, msp_id: &MspId) -> Option<usize> {
     let name = &bundle.orderer()?.org_of(msp_id)?.org.name;
-    let policy = orderer_group(bundle)?.policies.get(&seats_policy(name))?.policy.as_ref()?;
-    let envelope = SignaturePolicyEnvelope::decode(policy.value.clone()).ok()?;
+    counted_by(orderer_group(bundle)?.policies.get(&seats_policy(name))?)
+}
+
+/// The number in a [`tally`].
+pub fn counted_by(policy: &ConfigPolicy) -> Option<usize> {
+    let envelope = SignaturePolicyEnvelope::decode(policy.policy.as_ref()?.value.clone()).ok()?;
     let Type::NOutOf(seats) = envelope.rule?.r#type? else { return None };
     Some(seats.rules.len())
 }
@@ -137,27 +138,27 @@ pub fn set_seats(
     msp_id: &MspId,
     seats: usize,
 ) -> Result<(), EditError> {
-    let rules = vec![SignaturePolicy { r#type: Some(Type::SignedBy(0)) }; seats];
-    // No seats must not read as a policy that everybody satisfies.
-    let n = i32::try_from(seats).unwrap_or(i32::MAX).max(1);
-    let envelope = SignaturePolicyEnvelope {
+    let rule = tally(msp_id, PrincipalRole::Orderer, seats);
+    edit::set_policy(config, ORDERER_GROUP, &seats_policy(group), &rule)
+}
+
+/// A policy that names an organization, with so many rules.
+pub fn tally(msp_id: &MspId, role: PrincipalRole, count: usize) -> PolicyRule {
+    let rules = vec![SignaturePolicy { r#type: Some(Type::SignedBy(0)) }; count];
+    // None must not read as a policy that everybody satisfies.
+    let n = i32::try_from(count).unwrap_or(i32::MAX).max(1);
+    PolicyRule::Signature(SignaturePolicyEnvelope {
         version: 0,
         rule: Some(SignaturePolicy { r#type: Some(Type::NOutOf(NOutOf { n, rules })) }),
-        identities: vec![Principal::role(msp_id.as_str(), PrincipalRole::Orderer)],
-    };
-    edit::set_policy(config, ORDERER_GROUP, &seats_policy(group), &PolicyRule::Signature(envelope))
+        identities: vec![Principal::role(msp_id.as_str(), role)],
+    })
 }
 
 /// The members that an orderer organization names as its company. It may have left some behind.
 pub fn company_of(bundle: &Bundle, msp_id: &MspId) -> Vec<MspId> {
-    let named = || {
-        let name = &bundle.orderer()?.org_of(msp_id)?.org.name;
-        let policy = orderer_group(bundle)?.groups.get(name)?.policies.get(OWNER_POLICY)?;
-        SignaturePolicyEnvelope::decode(policy.policy.as_ref()?.value.clone()).ok()
-    };
-    let principals = named().map(|envelope| envelope.identities).unwrap_or_default();
-    let principals = principals.iter().filter_map(|named| Principal::decode(named).ok());
-    principals.filter_map(|principal| MspId::new(principal.msp_id()?).ok()).collect()
+    let parts = company::parts(bundle);
+    let own = parts.iter().find(|it| it.section == keys::ORDERER && it.org.msp_id == *msp_id);
+    own.map(company::Part::company).unwrap_or_default()
 }
 
 /// The policy that names these members as a company.

@@ -60,8 +60,11 @@ impl Checker {
             None => Some(None),
         };
         let mut decisions = Vec::new();
+        let mut accepted = Vec::new();
         for (index, decision) in spec.decisions.iter().enumerate() {
             decisions.push(self.decision(object, &format!("spec.decisions[{index}]"), decision));
+            let field = format!("spec.decisions[{index}].accept");
+            accepted.extend(decision.accept.iter().map(|id| self.take(object, &field, id.parse())));
         }
         let mut sharing = Sharing {
             ordering_elsewhere: ordering.external.is_some() && !ordering.shared,
@@ -69,6 +72,7 @@ impl Checker {
             invitation: invitation?,
             consents_to_consenters: spec.standing_consent == Some(StandingConsent::Consenters),
             decisions: decisions.into_iter().collect::<Option<_>>()?,
+            accepted: accepted.into_iter().collect::<Option<_>>()?,
             names: ObjectNames { network: network.name.clone(), ..ObjectNames::default() },
             ..Sharing::default()
         };

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use weft_base::duration;
+use weft_config::company::former_policy;
 use weft_config::{Bundle, OrdererConfig, Organization, inspect, keys};
 use weft_model::channel_config::seats::{self, Consenter};
 use weft_model::channel_config::shared;
@@ -145,6 +146,7 @@ impl Reader<'_> {
             if !self.take(Kind::Group, APPLICATION, &member.name) {
                 continue;
             }
+            self.take(Kind::Policy, APPLICATION, &former_policy(&member.msp_id));
             let mut count = 0;
             let mut cas = format!("fingerprint {}", fingerprint(&member.msp));
             for org in ordering(after).filter(|org| belongs_to(after, org, member)) {
@@ -169,6 +171,7 @@ impl Reader<'_> {
             if !self.take(Kind::Group, APPLICATION, &member.name) {
                 continue;
             }
+            self.take(Kind::Policy, APPLICATION, &former_policy(&member.msp_id));
             let mut line = format!("remove member {}", member.msp_id);
             for org in ordering(before).filter(|org| belongs_to(before, org, member)) {
                 let is_unseated = seats::granted(self.after, &org.msp_id) == Some(0);

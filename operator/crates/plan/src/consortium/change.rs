@@ -9,8 +9,10 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use prost::Message;
+use weft_config::company::SEATS_PREFIX;
 use weft_config::{Bundle, keys, update};
 use weft_crypto::sha256;
+use weft_model::channel_config::seats;
 use weft_model::sharing::ProposalId;
 use weft_protos::board::step::Action;
 use weft_protos::board::{self, Step};
@@ -55,11 +57,19 @@ impl Change {
             return None;
         }
         let mut after = bundle.config().clone();
+        let removes = |step: &Step| matches!(step.action, Some(Action::RemoveGroup(_)));
+        let expels = earlier.steps.iter().any(|it| removes(it) && it.group == [keys::APPLICATION]);
         for step in &earlier.steps {
             let root = after.channel_group.as_mut()?;
             let group =
                 step.group.iter().try_fold(root, |group, name| group.groups.get_mut(name))?;
-            take_step(group, step)?;
+            match unseating(step).filter(|_| expels) {
+                Some((org, none)) if group.groups.contains_key(org) => {
+                    group.policies.insert(step.name.clone(), none.clone());
+                }
+                Some(_) => {}
+                None => take_step(group, step)?,
+            }
         }
         Change::to(bundle, after)
     }
@@ -83,6 +93,15 @@ impl Change {
     pub fn update(&self) -> &Bytes {
         &self.update
     }
+}
+
+/// The organization that a step leaves without seats, and the policy that says so. Where that goes with
+/// a removal, it does not matter which seats the organization has given up meanwhile: otherwise it could
+/// void the approvals.
+fn unseating(step: &Step) -> Option<(&str, &ConfigPolicy)> {
+    let org = step.name.strip_prefix(SEATS_PREFIX).filter(|_| step.group == [keys::ORDERER])?;
+    let Some(Action::Policy(policy)) = &step.action else { return None };
+    (seats::counted_by(policy) == Some(0)).then_some((org, policy))
 }
 
 /// A value or a policy.

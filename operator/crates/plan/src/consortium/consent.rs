@@ -3,20 +3,38 @@
 //! It covers a change of one organization's consenters that this organization proposes, within the
 //! seats that a vote gave it and without a gain of stake. Where a vote has left it no seat, it covers
 //! the removal of its consenters and then of the organization, whoever proposes that.
+//!
+//! Changes are compared by meaning. The same seats or certificates in other bytes are not covered: they
+//! would void signatures that people have given.
 
 use std::collections::BTreeSet;
 
+use bytes::Bytes;
 use weft_config::{Bundle, keys};
 use weft_crypto::Certificate;
 use weft_model::channel_config::seats::{self, Consenter};
 use weft_model::channel_config::shared;
+use weft_msp::PrincipalRole;
 use weft_protos::board::step::Action;
 use weft_protos::board::{Stance, Step};
-use weft_protos::common::Config;
+use weft_protos::common::{Config, ConfigPolicy};
 use weft_types::MspId;
 
 use super::change::Change;
 use super::docket::Proposal;
+
+/// The most bytes of a consenter's certificate. They count against no company's share of the config.
+const MAX_CERTIFICATE_BYTES: usize = 8 << 10;
+
+/// The consenters of a change at addresses that the config does not have. An owner consents only once it
+/// has reached each: a wrong one could cost the quorum that its correction needs.
+pub fn new_addresses(bundle: &Bundle, change: &Change) -> Vec<Consenter> {
+    let old = seats::consenters(bundle);
+    let mut new =
+        next_bundle(bundle, change.after()).as_ref().map(seats::consenters).unwrap_or_default();
+    new.retain(|consenter| old.iter().all(|was| was.endpoint != consenter.endpoint));
+    new
+}
 
 /// Whether the consent covers a proposal.
 pub fn covers(bundle: &Bundle, proposal: &Proposal) -> bool {
@@ -40,6 +58,7 @@ pub fn covers(bundle: &Bundle, proposal: &Proposal) -> bool {
         seats::granted(bundle, &owner).is_none() || seats::granted(&after, &owner).is_some();
     is_asked
         && keeps_vote
+        && has_meaning(bundle, &after, &owner)
         && keeps_consensus(bundle, &after)
         && gains_nothing(bundle, &after, &owner)
 }
@@ -61,12 +80,40 @@ fn concerns_consenters(bundle: &Bundle, step: &Step) -> bool {
         }
         Some(Action::Policy(next)) => {
             let guard = group.policies.get(name).map_or(keys::ADMINS, |policy| &policy.mod_policy);
-            let mut orgs = group.groups.keys();
-            (name == keys::BLOCK_VALIDATION || orgs.any(|org| seats::seats_policy(org) == name))
+            (name == keys::BLOCK_VALIDATION || counts_seats(bundle, name, next))
                 && guard == next.mod_policy
         }
         _ => false,
     }
+}
+
+/// Whether a policy is an organization's seats, in the one form that Weft writes, and another number.
+fn counts_seats(bundle: &Bundle, name: &str, next: &ConfigPolicy) -> bool {
+    let mut orgs = bundle.orderer().into_iter().flat_map(|group| group.orgs.values());
+    let found = orgs.find(|found| seats::seats_policy(&found.org.name) == name);
+    found.zip(seats::counted_by(next)).is_some_and(|(found, count)| {
+        let msp_id = &found.org.msp_id;
+        seats::granted(bundle, msp_id) != Some(count)
+            && next.policy == Some(seats::tally(msp_id, PrincipalRole::Orderer, count).to_policy())
+    })
+}
+
+/// Whether each consenter that is new in its bytes is new to the nodes too, and of a usual size.
+fn has_meaning(before: &Bundle, after: &Bundle, owner: &MspId) -> bool {
+    let pems = |it: &Consenter| {
+        let all = [&it.client_tls_cert, &it.server_tls_cert].into_iter().chain(&it.identity);
+        Vec::from_iter(all.cloned())
+    };
+    let meaning = |it: &Consenter| {
+        let read = |pem: Bytes| Certificate::from_channel_pem(&pem).ok().map(|it| it.fingerprint());
+        (it.endpoint.clone(), it.id, it.weight, Vec::from_iter(pems(it).into_iter().map(read)))
+    };
+    let [old, new] = [before, after].map(seats::consenters);
+    let mut come = new.iter().filter(|it| it.owner.as_ref() == Some(owner) && !old.contains(it));
+    come.all(|consenter| {
+        pems(consenter).iter().all(|pem| pem.len() <= MAX_CERTIFICATE_BYTES)
+            && old.iter().all(|earlier| meaning(earlier) != meaning(consenter))
+    })
 }
 
 /// The organization whose consenters or seats change, if no other's do.

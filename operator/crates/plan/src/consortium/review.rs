@@ -171,7 +171,9 @@ impl Review {
             Setting::Seats => desired.orders_alone(bundle),
             _ => !self.is_shared(),
         };
-        if is_direct {
+        // An older file lacks the later members. Only a decision removes another owner's.
+        let expels = matches!(&setting, Setting::Member(id) if is_member(bundle, id) && !self.own.contains(id));
+        if is_direct || expels {
             item.pending = None;
         }
         if item.pending.is_some() {

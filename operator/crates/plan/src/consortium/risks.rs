@@ -8,7 +8,7 @@ use weft_protos::common::Config;
 use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
 
 use super::definitions::Definition;
-use super::lockout;
+use super::{lockout, tolerance};
 use crate::collections::by_name;
 use crate::endorsers::{LIFECYCLE_POLICY, policy_at, would_do};
 
@@ -40,7 +40,27 @@ pub fn of_change(
         Some(why) => warnings.push(why),
         None => warnings.extend(administrators(bundle, &next)),
     }
+    warnings.extend(powers(bundle, &next));
     warnings.iter().map(|warning| escaped(warning)).collect()
+}
+
+/// Warns of each company that could stop the channel, fork it or endorse alone afterwards, and not before.
+fn powers(before: &Bundle, after: &Bundle) -> Vec<String> {
+    let mut warnings = tolerance::gained(before, after);
+    let default = format!("/{}/{}/{}", keys::CHANNEL, keys::APPLICATION, keys::ENDORSEMENT);
+    let paths = [(default, "endorse"), (LIFECYCLE_POLICY.to_owned(), "define chaincodes")];
+    for (path, verb) in paths.into_iter().filter(|_| members(after).len() > 1) {
+        let policy = ApplicationPolicy::ChannelReference(path);
+        let mut alone = members(after);
+        alone.retain(|msp_id| {
+            let can = |bundle| can_satisfy(bundle, &policy, std::slice::from_ref(msp_id));
+            can(after) && !can(before)
+        });
+        if !alone.is_empty() {
+            warnings.push(format!("afterwards {} can {verb} alone", alone.join(" or ")));
+        }
+    }
+    warnings
 }
 
 /// The warning about a definition that is committed once these members are `approving`, while only those
@@ -213,7 +233,7 @@ mod tests {
         let after = shared::admit(&bundle, &Company::new(2, 1).as_newcomer()).unwrap();
         let by_majority = asset(&companies[0], weft_model::DEFAULT_ENDORSEMENT);
         let found = of_change(&bundle, &after, &by_majority);
-        assert_eq!(found.len(), 3, "{found:#?}");
+        assert_eq!(found.len(), 4, "{found:#?}");
         assert_eq!(
             found[0],
             "afterwards chaincode asset lacks endorsers, and its calls fail until it also runs at \
@@ -222,6 +242,7 @@ mod tests {
         );
         assert!(found[1].contains("members and policies cannot change without Org2MSP,"));
         assert!(found[2].contains("consenters and batches cannot change without Orderer2MSP,"));
+        assert!(found[3].starts_with("afterwards Org2MSP can stop the channel alone"));
         let advised = asset(&companies[0], "OR('Org1MSP.peer')");
         assert_eq!(of_change(&bundle, &after, &advised), found[1..]);
     }

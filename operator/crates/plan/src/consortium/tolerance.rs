@@ -7,9 +7,11 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use weft_config::Bundle;
+use weft_config::consensus::stake_quorum;
 use weft_model::channel_config::seats;
 use weft_types::MspId;
 
+use super::seating::quorum_of;
 use super::settings::is_member;
 
 /// What a channel's ordering service survives.
@@ -23,7 +25,32 @@ pub struct Tolerance {
 
 /// The tolerance of a channel with this config.
 pub fn of(bundle: &Bundle) -> Tolerance {
-    let Some(votes) = Votes::of(bundle) else {
+    judge(Votes::of(bundle))
+}
+
+/// The same once every seat is taken, and the consenters without a seat have left.
+pub fn seated(bundle: &Bundle) -> Tolerance {
+    judge(Votes::seated(bundle))
+}
+
+/// Warns of each company that can stop or fork the channel alone by the seats `after` a change, and could
+/// not `before`.
+pub fn gained(before: &Bundle, after: &Bundle) -> Vec<String> {
+    let Some((old, new)) = Votes::seated(before).zip(Votes::seated(after)) else {
+        return Vec::new();
+    };
+    let is_new = |company: &&Company| {
+        let earlier = old.companies.iter().find(|it| !it.names.is_disjoint(&company.names));
+        let (stops, forks) = earlier.map_or((false, false), |earlier| old.powers(earlier));
+        let (will_stop, will_fork) = new.powers(company);
+        (will_stop && !stops) || (will_fork && !forks)
+    };
+    let warnings = new.companies.iter().filter(is_new).filter_map(|company| new.warning(company));
+    warnings.map(|warning| format!("afterwards {warning}")).collect()
+}
+
+fn judge(votes: Option<Votes>) -> Tolerance {
+    let Some(votes) = votes else {
         let sentence = "the channel's config names no orderer".to_owned();
         return Tolerance { warnings: vec![sentence.clone()], sentence };
     };
@@ -98,6 +125,28 @@ impl Votes {
         })
     }
 
+    /// A consenter that takes a seat gets the lowest stake.
+    fn seated(bundle: &Bundle) -> Option<Votes> {
+        let present = Votes::of(bundle)?;
+        let listed = seats::consenters(bundle);
+        let Some(lowest) = listed.iter().map(|it| it.weight).min() else { return Some(present) };
+        let mut owners = Vec::new();
+        for found in bundle.orderer()?.orgs.values() {
+            let owner = Some(found.org.msp_id.clone());
+            let own = listed.iter().filter(|it| it.owner == owner).map(|it| it.weight);
+            let count = seats::seats(bundle, &listed, &found.org.msp_id);
+            let weights = own.chain(std::iter::repeat(lowest)).take(count);
+            owners.extend(weights.map(|weight| (owner.clone(), weight)));
+        }
+        owners.extend(listed.iter().filter(|it| it.owner.is_none()).map(|it| (None, it.weight)));
+        let total = owners.iter().map(|(_, weight)| weight).sum();
+        let quorum = match present.by_stake {
+            true => stake_quorum(total),
+            false => quorum_of(bundle).of(owners.len()) as u64,
+        };
+        Some(Votes { companies: companies(bundle, &owners), total, quorum, ..present })
+    }
+
     /// Whether the others are no quorum without these votes.
     fn can_stop(&self, weight: u64) -> bool {
         self.total - weight < self.quorum
@@ -142,27 +191,31 @@ impl Votes {
         format!("the channel survives the failure of any {count} of {all}{byzantine_clause}")
     }
 
-    fn warnings(&self) -> Vec<String> {
+    /// Whether a company can stop the channel alone, and whether it can fork it by its votes.
+    fn powers(&self, company: &Company) -> (bool, bool) {
+        (self.can_stop(company.weight), self.is_byzantine && self.can_fork(company.weight))
+    }
+
+    fn warning(&self, company: &Company) -> Option<String> {
         let Votes { total, quorum, .. } = self;
-        let mut warnings = Vec::new();
-        for company in &self.companies {
-            let weight = company.weight;
-            let verb = match (self.can_stop(weight), self.is_byzantine && self.can_fork(weight)) {
-                (true, true) => "stop or fork",
-                (true, false) => "stop",
-                (false, true) => "fork",
-                (false, false) => continue,
-            };
-            let share = if self.by_stake {
-                format!("a stake of {weight} of {total}")
-            } else {
-                format!("{weight} of {total} consenters")
-            };
-            let name = company.name();
-            warnings.push(format!(
-                "{name} can {verb} the channel alone: it has {share}, and a quorum is {quorum}"
-            ));
-        }
+        let verb = match self.powers(company) {
+            (true, true) => "stop or fork",
+            (true, false) => "stop",
+            (false, true) => "fork",
+            (false, false) => return None,
+        };
+        let (name, weight) = (company.name(), company.weight);
+        let share = match self.by_stake {
+            true => format!("a stake of {weight} of {total}"),
+            false => format!("{weight} of {total} consenters"),
+        };
+        Some(format!(
+            "{name} can {verb} the channel alone: it has {share}, and a quorum is {quorum}"
+        ))
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::from_iter(self.companies.iter().filter_map(|it| self.warning(it)));
         if !self.is_byzantine {
             warnings.push(format!(
                 "{} can fork the channel alone: its consensus type trusts every orderer",
@@ -237,8 +290,13 @@ mod tests {
 
         let mut config = equals.config().clone();
         let owner = PolicyRule::parse("OR('Org1MSP.admin')").unwrap();
-        edit::set_policy(&mut config, "/Channel/Orderer/Orderer4MSP", seats::OWNER_POLICY, &owner)
-            .unwrap();
+        edit::set_policy(
+            &mut config,
+            "/Channel/Orderer/Orderer4MSP",
+            weft_config::company::OWNER_POLICY,
+            &owner,
+        )
+        .unwrap();
         check(
             &updated(&equals, &config),
             "the channel survives the failure of Org2MSP or Org3MSP, but not of Org1MSP",

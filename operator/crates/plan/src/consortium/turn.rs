@@ -10,6 +10,7 @@ use bytes::Bytes;
 use prost::Message as _;
 use weft_config::Bundle;
 use weft_config::statement::{MAX_SIGNATURES, Statement};
+use weft_model::channel_config::seats::Consenter;
 use weft_model::channel_config::{DesiredChannel, Edit};
 use weft_model::sharing::{Decision, ProposalId};
 use weft_msp::SigningIdentity;
@@ -24,7 +25,7 @@ use super::review::{Review, Wish};
 use super::seating::{self, Seating};
 use super::settings::Setting;
 use super::statements::{CONFIG_TOPIC, Statements};
-use super::{consent, definitions, lockout};
+use super::{consent, definitions, lockout, record, unusual};
 use crate::consenters::{self, Standing};
 use crate::signatures::{SignedUpdate, Verdict};
 use crate::{PlanError, Refused, Waiting};
@@ -46,6 +47,8 @@ pub struct Turn<'a> {
     pub statements: &'a Statements,
     /// Every orderer that runs here or is a consenter, as the manifest alone would have them.
     pub orderers: &'a [Standing],
+    /// Whether a consenter has answered at its address, with its key.
+    pub reaches: &'a dyn Fn(&Consenter) -> bool,
     /// The channel's height.
     pub height: u64,
     /// The present time.
@@ -63,6 +66,8 @@ pub struct Decided {
     pub own: Vec<ProposalId>,
     /// A proposal with enough signatures, and the envelope for the orderers.
     pub complete: Option<(Proposal, Envelope)>,
+    /// The consenters that have not been reached, and that the standing consent waits for.
+    pub unreached: Vec<Consenter>,
     /// What this owner cannot propose yet.
     pub waiting: Vec<Waiting>,
     /// What it does not propose or sign, because it would do harm.
@@ -93,7 +98,7 @@ pub fn decide(turn: &Turn<'_>) -> Result<Decided, PlanError> {
         let files = carried.get(proposal.id()).map_or(&[][..], Vec::as_slice);
         let own_wish = wanted.get(proposal.id()).copied();
         let opening = own_wish.or((!files.is_empty()).then_some(Stance::Carry));
-        let stance = turn.stance_on(&proposal, opening, &earlier, &mut decided.refused);
+        let stance = turn.stance_on(&proposal, opening, &earlier, &mut decided);
         if let Some(stance) = stance {
             // An approval of a file must not close the proposal that the file has opened.
             let keeps_open = opening.is_some() && !proposal.is_open() && is_signing(stance);
@@ -240,15 +245,20 @@ impl<'a> Turn<'a> {
         let votes = latest.into_iter().flat_map(|statement| &statement.body().votes);
         let votes = votes.filter(|vote| matches!(vote.stance(), Stance::Approve | Stance::Reject));
         let decided = definitions::decided(&self.desired.sharing.decisions);
-        let followed = votes.filter_map(|vote| {
-            let steps = vote.change.as_ref()?;
-            let change = Change::follow(self.bundle, steps)?;
+        let rejected = record::rejections(&self.desired.sharing.decisions);
+        let mut stances = decided.clone();
+        for vote in votes {
+            let Some(steps) = &vote.change else { continue };
+            let Some(change) = Change::follow(self.bundle, steps) else { continue };
             // The statement may be older than a decision on the id that the change had then.
-            let since = decided.get(&ProposalId::of(&steps.encode_to_vec())).copied();
-            Some((change.id().clone(), since.unwrap_or(vote.stance())))
-        });
-        let mut stances: BTreeMap<ProposalId, Stance> = followed.collect();
-        stances.extend(decided);
+            let ids = [change.id().clone(), ProposalId::of(&steps.encode_to_vec())];
+            let since = ids.iter().find_map(|id| decided.get(id)).copied();
+            // A manifest that lacks the rejection is older than it, as after a restore or a revert.
+            let is_older = vote.stance() == Stance::Reject
+                && !ids.iter().any(|id| rejected.contains(&id.to_string()));
+            stances
+                .insert(change.id().clone(), since.filter(|_| !is_older).unwrap_or(vote.stance()));
+        }
         stances
     }
 
@@ -257,31 +267,51 @@ impl<'a> Turn<'a> {
         &self,
         proposal: &Proposal,
         opening: Option<Stance>,
-        decided: &BTreeMap<ProposalId, Stance>,
-        refused: &mut Vec<Refused>,
+        earlier: &BTreeMap<ProposalId, Stance>,
+        decided: &mut Decided,
     ) -> Option<Stance> {
         if opening.is_none() && !proposal.is_open() {
             return None;
         }
-        let is_covered = || {
-            self.desired.sharing.consents_to_consenters
-                && self.review.own.contains(&self.desired.orderer_msp_id)
-                && consent::covers(self.bundle, proposal)
-        };
-        let stance = match (opening, decided.get(proposal.id())) {
+        let stance = match (opening, earlier.get(proposal.id())) {
             (Some(Stance::Propose), _) => Stance::Propose,
             (_, Some(stance)) => *stance,
-            (_, None) if is_covered() => Stance::Consent,
+            (_, None) if self.consents(proposal, &mut decided.unreached) => Stance::Consent,
             (carrying, None) => carrying?,
         };
-        match lockout::of(self.bundle.config(), proposal.change.after()) {
-            Some(why) if is_signing(stance) => {
+        match is_signing(stance).then(|| self.objection(&proposal.change)).flatten() {
+            Some((reason, why)) => {
                 let message = format!("proposal {} is not signed: {why}", proposal.id());
-                refused.push(Refused::new("AdminsAtRisk", message));
+                decided.refused.push(Refused::new(reason, message));
                 None
             }
-            _ => Some(stance),
+            None => Some(stance),
         }
+    }
+
+    /// Whether the standing consent signs a proposal now.
+    fn consents(&self, proposal: &Proposal, unreached: &mut Vec<Consenter>) -> bool {
+        let is_covered = self.desired.sharing.consents_to_consenters
+            && self.review.own.contains(&self.desired.orderer_msp_id)
+            && consent::covers(self.bundle, proposal);
+        if !is_covered {
+            return false;
+        }
+        let mut awaited = consent::new_addresses(self.bundle, &proposal.change);
+        awaited.retain(|consenter| !(self.reaches)(consenter));
+        unreached.extend(awaited.iter().cloned());
+        awaited.is_empty()
+    }
+
+    /// Why this owner does not sign a change although it is asked to: a reason, and a message.
+    fn objection(&self, change: &Change) -> Option<(&'static str, String)> {
+        if let Some(why) = lockout::of(self.bundle.config(), change.after()) {
+            return Some(("AdminsAtRisk", why));
+        }
+        let items = unusual::unaccepted(self.bundle, change, &self.desired.sharing.accepted);
+        let unusual::Item { id, text } = items.first()?;
+        let decision = format!("{{approve: {}, accept: [{id}]}}", change.id());
+        Some(("UpdateRefused", format!("{text}; to consent, add {decision} to spec.decisions")))
     }
 
     /// The vote of one organization on one of a proposal's updates. The proposal gets it too.

@@ -89,7 +89,11 @@ fn an_edit_is_proposed_and_a_manifest_that_lags_is_behind() {
         "approve version 2 as sequence 2; proposed here, needs approvals of 1 of Org2MSP, Org3MSP";
     assert_steps(
         &planned(&consortium, usual, edited),
-        &[(Effect::Proposed, update), (Effect::Proposed, upgrade)],
+        &[
+            (Effect::Proposed, update),
+            (Effect::Changes, "Org1MSP or Org2MSP or Org3MSP can endorse alone"),
+            (Effect::Proposed, upgrade),
+        ],
     );
     assert_steps(
         &planned(&consortium, edited, edited),
@@ -126,6 +130,7 @@ fn an_edit_that_others_have_made_too_is_the_deciding_one() {
         &steps(&before, &after, facts),
         &[
             (Effect::Changes, "ANY Endorsement; signed here, which completes proposal"),
+            (Effect::Changes, "can endorse alone"),
             (Effect::Changes, "approve and commit version 2 as sequence 2"),
             // The other member has approved it by id, and lacks its code.
             (Effect::Changes, "warning: afterwards chaincode asset lacks endorsers"),
@@ -170,6 +175,7 @@ fn a_revocation_is_signed_alone_beside_a_proposal_for_a_seat() {
                 Effect::Proposed,
                 "give Orderer1MSP 2 seats; proposed here, needs signatures of 1 of Orderer2MSP, Orderer3MSP",
             ),
+            (Effect::Changes, "warning: afterwards Org1MSP can stop or fork the channel alone"),
             (Effect::Proposed, "add consenter 127.0.0.1:7061; proposed here"),
         ],
     );

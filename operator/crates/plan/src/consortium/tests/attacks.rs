@@ -155,7 +155,7 @@ impl World {
         Some(Vote { change: self.proposal(hostile, self.with_batch(77))?.change, ..harmful })
     }
 
-    fn proposal(&self, hostile: usize, config: Config) -> Option<Vote> {
+    pub fn proposal(&self, hostile: usize, config: Config) -> Option<Vote> {
         let change = Change::to(&self.bundle, config)?;
         let mut signed = SignedUpdate { update: change.update().clone(), signatures: Vec::new() };
         self.owners[hostile].admins().into_iter().for_each(|admin| signed.sign(admin).unwrap());
@@ -203,7 +203,7 @@ impl World {
         assert!(self.send(hostile, SignedUpdate { update, signatures: Vec::new() }));
     }
 
-    fn send(&mut self, hostile: usize, mut signed: SignedUpdate) -> bool {
+    pub fn send(&mut self, hostile: usize, mut signed: SignedUpdate) -> bool {
         let owner = self.owners[hostile].clone();
         owner.admins().into_iter().for_each(|admin| signed.sign(admin).unwrap());
         match signed.check(&self.bundle, &owner.member.admin, self.now) {
@@ -212,7 +212,7 @@ impl World {
         }
     }
 
-    fn say(&mut self, hostile: usize, votes: &[Vote]) {
+    pub fn say(&mut self, hostile: usize, votes: &[Vote]) {
         self.now = self.now.saturating_add(Duration::from_secs(1));
         let body = board::Statement {
             channel: self.bundle.channel_id().to_string(),

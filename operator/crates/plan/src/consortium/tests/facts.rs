@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use weft_config::Bundle;
+use weft_config::company::SEATS_PREFIX;
 use weft_config::genesis::PolicyRule;
 use weft_crypto::sha256;
 use weft_model::channel_config::{seats, shared};
@@ -23,8 +24,9 @@ pub fn of(bundle: &Bundle) -> Facts {
             facts.insert(format!("{section}/{name}"), "yes".to_owned());
             facts.insert(format!("own/{name}"), hash(org));
         }
-        let policies =
-            group.policies.iter().filter(|(name, _)| !name.starts_with(seats::SEATS_PREFIX));
+        let policies = group.policies.iter().filter(|(name, _)| {
+            [SEATS_PREFIX, "WeftFormer."].iter().all(|it| !name.starts_with(it))
+        });
         for (name, policy) in policies.filter(|(name, _)| *name != "BlockValidation") {
             facts.insert(format!("policy/{section}/{name}"), hash(policy.policy.as_ref().unwrap()));
         }
@@ -111,6 +113,7 @@ impl Permits {
                     let count = value.split_terminator(',').count();
                     is_asked && (count <= seats.unwrap_or(0) || value.len() < before[name].len())
                 }
+                "seats" if is_asked && value.parse().is_ok_and(|left| Some(left) < seats) => true,
                 "Orderer" | "seats" | "own" => follows_member || (is_asked && seats == Some(0)),
                 _ => false,
             }

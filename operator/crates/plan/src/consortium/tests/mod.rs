@@ -2,6 +2,7 @@
 
 mod adoption;
 mod attacks;
+mod equals;
 mod facts;
 mod owner;
 mod scenes;

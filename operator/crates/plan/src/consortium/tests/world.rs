@@ -9,7 +9,7 @@ use prost::Message as _;
 use weft_config::statement::Statement;
 use weft_config::{Bundle, genesis, transition, update};
 use weft_crypto::{Certificate, Crl};
-use weft_model::channel_config;
+use weft_model::channel_config::{self, shared};
 use weft_model::sharing::{Decision, Invitation, ProposalId};
 use weft_protos::board::Stance;
 use weft_protos::common::{ConfigUpdate, Envelope};
@@ -19,12 +19,13 @@ use weft_types::{MspId, Timestamp};
 
 use super::facts::{self, BATCH, DEFINITION, Facts, Permits};
 use super::owner::{COMPANIES, Engine, HEIGHT, Owner};
+use crate::consortium::change::Change;
 use crate::consortium::definitions::{self, Course, Definition};
 use crate::consortium::docket::Proposal;
 use crate::consortium::review::is_known;
 use crate::consortium::settings::members_version;
 use crate::consortium::statements::Statements;
-use crate::consortium::{Review, Turn, decide};
+use crate::consortium::{Review, Turn, decide, unusual};
 use crate::signatures::{Signatories, Verdict};
 
 pub const GENESIS: &str = "genesis";
@@ -156,12 +157,13 @@ impl World {
     pub fn drop_partner(&mut self, index: usize, partner: usize) {
         let msp_id = self.owners[partner].id().clone();
         self.owners[index].manifest.sharing.partners.remove(&msp_id);
-        self.permit(index, &format!("Application/{msp_id}"), "");
     }
 
     pub fn admit(&mut self, index: usize, newcomer: usize) {
         self.catch_up(newcomer);
         let newcomer = Box::new(self.owners[newcomer].answer());
+        let change = shared::admit(&self.bundle, &newcomer).ok();
+        self.accept(index, change.and_then(|after| Change::to(&self.bundle, after)).as_ref());
         self.permit(index, &format!("Application/{}", newcomer.msp_id), "yes");
         self.decide(index, Decision::Admit { newcomer, at: members_version(&self.bundle) });
     }
@@ -176,7 +178,13 @@ impl World {
     pub fn approve(&mut self, index: usize, proposal: &Proposal) {
         let Some(effect) = self.effect_of(&proposal.signed().update) else { return };
         effect.iter().for_each(|(name, value)| self.permit(index, name, value));
+        self.accept(index, Some(&proposal.change));
         self.decide(index, Decision::Approve(proposal.id().clone()));
+    }
+
+    fn accept(&mut self, index: usize, change: Option<&Change>) {
+        let items = change.into_iter().flat_map(|it| unusual::unaccepted(&self.bundle, it, &[]));
+        self.owners[index].manifest.sharing.accepted.extend(items.map(|item| item.id));
     }
 
     pub fn reject(&mut self, index: usize, id: &ProposalId) {
@@ -206,11 +214,7 @@ impl World {
         let application = self.bundle.application().unwrap();
         let partners = application.msp_ids().filter(|msp_id| *msp_id != self.owners[index].id());
         let partners: BTreeSet<MspId> = partners.cloned().collect();
-        let earlier =
-            std::mem::replace(&mut self.owners[index].manifest.sharing.partners, partners.clone());
-        for gone in earlier.difference(&partners) {
-            self.permit(index, &format!("Application/{gone}"), "");
-        }
+        self.owners[index].manifest.sharing.partners = partners;
     }
 
     /// Has the members take turns until nothing changes.
@@ -309,6 +313,12 @@ impl World {
             admins: &admins,
             statements: &owner.board,
             orderers: &orderers,
+            reaches: &|it| {
+                let running = self.owners.iter().filter(|other| other.is_up);
+                running
+                    .flat_map(|other| &other.manifest.orderers)
+                    .any(|at| at.endpoint == it.endpoint)
+            },
             height: HEIGHT,
             now: self.now,
         };
@@ -355,6 +365,13 @@ impl World {
         let Ok(proposed) = self.bundle.propose(envelope, self.now) else { return false };
         if let Err(refusal) = transition::check_consensus(&self.bundle, &proposed.next, self.now) {
             self.log.push(format!("the orderers refuse an update of {index}: {refusal}"));
+            return false;
+        }
+        let signatures = update::signed_data(&update::update_of(envelope).unwrap()).unwrap();
+        let is_signed =
+            |path: &str| self.bundle.policies().evaluate(path, &signatures, self.now).is_ok();
+        if let Err(breach) = weft_config::company::check(&self.bundle, &proposed.next, is_signed) {
+            self.log.push(format!("the orderers refuse an update of {index}: {breach}"));
             return false;
         }
         self.bundle = proposed.next;
