@@ -12,11 +12,11 @@ use crate::net::{Id, Net};
 use crate::outcome::Violation;
 
 /// The time in which a verdict has to be right, and a transaction has to commit.
-const PATIENCE: Duration = Duration::from_secs(30);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
 /// The time for one transaction while the verdict says that none commits.
 const ATTEMPT: Duration = Duration::from_secs(1);
 /// The time for a recovery, and the longest pause between two turns.
-const RECOVERY: Duration = Duration::from_secs(240);
+pub(crate) const RECOVERY: Duration = Duration::from_secs(240);
 const PAUSE: Duration = Duration::from_secs(10);
 
 /// Properties 1 and 2: a company's verdict and its transactions agree within [`PATIENCE`].

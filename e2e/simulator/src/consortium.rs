@@ -45,6 +45,12 @@ impl Shape {
         Self { kind, companies, orderers }
     }
 
+    /// A consortium that should survive any one Byzantine company.
+    pub(crate) fn draw_byzantine(rng: &mut Rng) -> Self {
+        let kind = pick(rng, &[Kind::Bft, Kind::Bft, Kind::Bft, Kind::Stake]);
+        Self { kind, companies: pick(rng, &[4, 4, 4, 4, 4, 5, 5, 7]), orderers: 1 }
+    }
+
     /// The example's network with this consensus type, and the defaults of a manifest.
     fn network(self) -> Network {
         let consensus = match self.kind {
@@ -72,6 +78,8 @@ pub(crate) struct Consortium {
     pub(crate) companies: Vec<Company>,
     /// The companies that the others have voted out. Their nodes keep running.
     pub(crate) removed: BTreeSet<usize>,
+    /// The company whose proposals no person approves.
+    pub(crate) hostile: Option<usize>,
     network: Network,
     history: Vec<String>,
 }
@@ -86,7 +94,16 @@ impl Consortium {
         let net = SharedNet::new(shape.kind, genesis.clone(), rng.draw(), flaw);
         let companies = vec![Company::start(papers, &net, Some(genesis))];
         let history = vec![format!("{shape:?}")];
-        Self { shape, rng, net, companies, removed: BTreeSet::new(), network, history }
+        Self {
+            shape,
+            rng,
+            net,
+            companies,
+            removed: BTreeSet::new(),
+            hostile: None,
+            network,
+            history,
+        }
     }
 
     pub(crate) fn note(&mut self, line: impl std::fmt::Display) {
@@ -128,11 +145,14 @@ impl Consortium {
 
     /// A company's turn. Its people then approve what is open, and copy the members into the manifest.
     pub(crate) async fn turn(&mut self, index: usize) {
+        let hostile = self.hostile.map(|index| &self.companies[index].papers);
+        let hostile = hostile.map(|it| [&it.member, &it.ordering].map(|it| it.msp_id.to_string()));
+        let is_honest = |msp_id: &String| !hostile.iter().flatten().any(|id| id == msp_id);
         let company = &mut self.companies[index];
         company.turn().await;
         let Ok(outcome) = &company.outcome else { return };
         let sharing = &mut company.papers.manifest.sharing;
-        for proposal in &outcome.proposals {
+        for proposal in outcome.proposals.iter().filter(|it| it.proposers.iter().any(is_honest)) {
             let approval = Decision::Approve(proposal.id.parse().expect("an id"));
             if !sharing.decisions.contains(&approval) {
                 sharing.decisions.push(approval);

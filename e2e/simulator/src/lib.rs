@@ -13,6 +13,7 @@
 //! | `company` | an owner: keys, manifest, and turns |
 //! | `consortium` | all owners, and their agreement |
 //! | `history` | the events |
+//! | `hostile`, `misdeeds` | a history with a company that misbehaves, and what that one tries |
 //! | `checks` | the four properties |
 //! | [`conformance`] | the calls that must have the same effect here and at real nodes |
 
@@ -23,6 +24,8 @@ mod company;
 pub mod conformance;
 mod consortium;
 mod history;
+mod hostile;
+mod misdeeds;
 mod net;
 mod outcome;
 #[cfg(test)]
@@ -42,6 +45,19 @@ pub fn run(seed: u64, events: usize, flaw: Flaw) -> Result<Summary, Failure> {
         let mut rng = Rng::new(seed);
         let mut all = Consortium::new(Shape::draw(&mut rng), rng, flaw);
         let outcome = history::random(&mut all, events).await;
+        all.conclude(outcome)
+    })
+}
+
+/// Runs a seed's history of so many misdeeds of one company, and then its expulsion.
+///
+/// # Errors
+/// The first violation.
+pub fn run_hostile(seed: u64, events: usize) -> Result<Summary, Failure> {
+    in_virtual_time(seed, async {
+        let mut rng = Rng::new(seed);
+        let mut all = Consortium::new(Shape::draw_byzantine(&mut rng), rng, Flaw::default());
+        let outcome = hostile::random(&mut all, events).await;
         all.conclude(outcome)
     })
 }

@@ -49,4 +49,7 @@ pub enum Violation {
     /// Property 4.
     #[error("{0} has another block {1} than a peer has committed")]
     Fork(String, u64),
+    /// No single member can harm the others.
+    #[error("company{0} misbehaves, and {1}")]
+    Harm(usize, String),
 }

@@ -9,7 +9,7 @@ use weft_testkit::seeds::explore;
 use crate::conformance::{self, Subject};
 use crate::consortium::{Consortium, Shape};
 use crate::history::{Event, History};
-use crate::{Failure, Flaw, Summary, Violation, in_virtual_time, run};
+use crate::{Failure, Flaw, Summary, Violation, in_virtual_time, run, run_hostile};
 
 const ALONE: Shape = Shape { kind: Kind::Raft, companies: 1, orderers: 1 };
 const THREE: Shape = Shape { orderers: 3, ..ALONE };
@@ -45,6 +45,11 @@ fn twisting(twist: fn(&mut NodeReport)) -> Flaw {
 #[test]
 fn random_histories() {
     explore(2, |seed| run(seed, 50, Flaw::default()));
+}
+
+#[test]
+fn hostile_histories() {
+    explore(1, |seed| run_hostile(seed, 12));
 }
 
 #[test]
