@@ -97,9 +97,22 @@ pub struct ManifestRecord {
     /// The ids that `reject` named.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rejections: Vec<String>,
+    /// The ids that `approve` has named.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub approvals: BTreeMap<String, RecordedApproval>,
     /// The latest change that this owner has made without a proposal.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_change: Option<RecordedChange>,
+}
+
+/// How long an approval counts.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct RecordedApproval {
+    /// The most decisions that have named it at once. One more renews it.
+    pub lines: u32,
+    /// When it ends, in seconds since 1970; 0 if it is older than the record.
+    pub expires: i64,
 }
 
 /// A change of the config. It is made again only if somebody undoes it.
@@ -166,11 +179,22 @@ pub struct ProposalStatus {
     /// How many of those have to sign at least; absent if it takes all of them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub needed: Option<u32>,
+    /// The companies of the awaited organizations, each by the MSP id of its first member. Absent where
+    /// each awaited organization is a company.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub awaited_companies: Vec<String>,
+    /// How many of those companies can be enough; absent if it takes all of them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub needed_companies: Option<u32>,
 }
 
 impl ProposalStatus {
-    /// Whom it waits for, given a list of the awaited organizations' `names`.
-    pub fn waits_for(&self, names: &str) -> String {
-        self.needed.map_or_else(|| names.to_owned(), |count| format!("{count} of {names}"))
+    /// The companies that it waits for, such as `2 of A, B, C`. `list` writes their names.
+    pub fn waits_for(&self, list: impl FnOnce(&[String]) -> String) -> String {
+        let (names, needed) = match self.awaited_companies.is_empty() {
+            true => (list(&self.awaited), self.needed),
+            false => (list(&self.awaited_companies), self.needed_companies),
+        };
+        needed.map(|count| format!("{count} of {names}")).unwrap_or(names)
     }
 }

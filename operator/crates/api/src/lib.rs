@@ -52,7 +52,7 @@ pub use console::{
 };
 pub use consortium::{
     ChannelCapability, DecisionSpec, InvitationSpec, ManifestRecord, PendingEdit, ProposalStatus,
-    RecordedChange, RecordedItem, StandingConsent,
+    RecordedApproval, RecordedChange, RecordedItem, StandingConsent,
 };
 pub use destination::{Destination, OciDestination, RestoreFrom, S3Destination, VolumeDestination};
 pub use engines::{KafkaOptions, KafkaSasl, KafkaTls, PaxosOptions, SaslMechanism, WorkOptions};

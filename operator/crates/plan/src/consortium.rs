@@ -18,6 +18,7 @@
 //! | [`consent`] | what a standing consent covers |
 //! | [`lockout`] | changes after which nobody could administer the channel |
 //! | [`unusual`] | what an admission contains beyond a standard one |
+//! | `approvals` | what people have decided, and how long an approval counts |
 //! | [`turn`] | the owner's stance on each proposal |
 //! | [`pending`] | what the owner waits for after its turn |
 //! | [`collected`] | signatures that were collected in files |
@@ -30,6 +31,7 @@
 //! | [`risks`] | changes that leave too few endorsers or administrators |
 //! | [`tolerance`] | whose failure a channel survives |
 
+mod approvals;
 pub mod change;
 pub mod collected;
 pub mod consent;

@@ -11,6 +11,7 @@ use weft_msp::SigningIdentity;
 use weft_protos::common::Config;
 use weft_types::{MspId, Timestamp};
 
+use super::approvals;
 use super::change::Change;
 use super::record::{self, Values, is_within_one_step};
 use super::settings::{Setting, is_member, settings};
@@ -68,6 +69,7 @@ impl Review {
             adopted: desired.sharing.adoption.is_adopted,
             items: BTreeMap::new(),
             rejections: record::rejections(&desired.sharing.decisions),
+            approvals: approvals::record(&desired.sharing.decisions, last, now),
             last_change: last.and_then(|last| last.last_change.clone()),
         };
         let mut review = Review {

@@ -7,7 +7,6 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use prost::Message as _;
 use weft_config::Bundle;
 use weft_config::statement::{MAX_SIGNATURES, Statement};
 use weft_model::channel_config::seats::Consenter;
@@ -19,13 +18,14 @@ use weft_protos::common::{ConfigSignature, Envelope, SignatureHeader};
 use weft_protos::ext::decode;
 use weft_types::{MspId, Signer as _, Timestamp};
 
+use super::approvals::{self, Answer};
 use super::change::Change;
 use super::docket::{Docket, Proposal, opens};
 use super::review::{Review, Wish};
 use super::seating::{self, Seating};
 use super::settings::Setting;
 use super::statements::{CONFIG_TOPIC, Statements};
-use super::{consent, definitions, lockout, record, unusual};
+use super::{consent, definitions, lockout, unusual};
 use crate::consenters::{self, Standing};
 use crate::signatures::{SignedUpdate, Verdict};
 use crate::{PlanError, Refused, Waiting};
@@ -89,7 +89,9 @@ pub fn decide(turn: &Turn<'_>) -> Result<Decided, PlanError> {
     let mut docket = Docket::read(turn.bundle, others, turn.now);
     let wanted = turn.open_own(&mut docket, &mut decided)?;
     let carried = turn.open_carried(&mut docket);
-    let earlier = turn.earlier_stances(&own);
+    let latest = own.into_iter().max_by_key(|statement| statement.body().serial);
+    let decisions = &turn.desired.sharing.decisions;
+    let answers = approvals::answers(turn.bundle, decisions, &turn.review.record, latest, turn.now);
     let mut votes: BTreeMap<&MspId, Vec<Vote>> = BTreeMap::new();
     let mut foreign_votes: BTreeMap<&MspId, Vec<Vote>> = BTreeMap::new();
     let mut completes_by_consent = false;
@@ -98,7 +100,9 @@ pub fn decide(turn: &Turn<'_>) -> Result<Decided, PlanError> {
         let files = carried.get(proposal.id()).map_or(&[][..], Vec::as_slice);
         let own_wish = wanted.get(proposal.id()).copied();
         let opening = own_wish.or((!files.is_empty()).then_some(Stance::Carry));
-        let stance = turn.stance_on(&proposal, opening, &earlier, &mut decided);
+        let answer = answers.get(proposal.id()).copied();
+        let expires = answer.map_or(0, Answer::expires);
+        let stance = turn.stance_on(&proposal, opening, answer, &mut decided);
         if let Some(stance) = stance {
             // An approval of a file must not close the proposal that the file has opened.
             let keeps_open = opening.is_some() && !proposal.is_open() && is_signing(stance);
@@ -106,10 +110,10 @@ pub fn decide(turn: &Turn<'_>) -> Result<Decided, PlanError> {
             for admin in &admins {
                 let canonical = proposal.change.update().clone();
                 let vote = turn.vote(&mut proposal, canonical, said, admin, files)?;
-                votes.entry(admin.msp_id()).or_default().push(vote);
+                votes.entry(admin.msp_id()).or_default().push(Vote { expires, ..vote });
                 if let Some(update) = foreign.clone().filter(|_| said != Stance::Reject) {
                     let vote = turn.vote(&mut proposal, update, said, admin, files)?;
-                    foreign_votes.entry(admin.msp_id()).or_default().push(vote);
+                    foreign_votes.entry(admin.msp_id()).or_default().push(Vote { expires, ..vote });
                 }
             }
         }
@@ -135,7 +139,7 @@ pub fn decide(turn: &Turn<'_>) -> Result<Decided, PlanError> {
         }
         decided.proposals.push(proposal);
     }
-    let on_definitions = definitions::votes(turn.statements, &turn.desired.sharing.decisions);
+    let on_definitions = definitions::votes(turn.statements, decisions);
     for admin in &admins {
         let mut votes = votes.remove(admin.msp_id()).unwrap_or_default();
         votes.extend(on_definitions.iter().cloned());
@@ -239,43 +243,20 @@ impl<'a> Turn<'a> {
         carried
     }
 
-    /// What people here have decided about changes that are provably the same as then.
-    fn earlier_stances(&self, own: &[&Statement]) -> BTreeMap<ProposalId, Stance> {
-        let latest = own.iter().max_by_key(|statement| statement.body().serial);
-        let votes = latest.into_iter().flat_map(|statement| &statement.body().votes);
-        let votes = votes.filter(|vote| matches!(vote.stance(), Stance::Approve | Stance::Reject));
-        let decided = definitions::decided(&self.desired.sharing.decisions);
-        let rejected = record::rejections(&self.desired.sharing.decisions);
-        let mut stances = decided.clone();
-        for vote in votes {
-            let Some(steps) = &vote.change else { continue };
-            let Some(change) = Change::follow(self.bundle, steps) else { continue };
-            // The statement may be older than a decision on the id that the change had then.
-            let ids = [change.id().clone(), ProposalId::of(&steps.encode_to_vec())];
-            let since = ids.iter().find_map(|id| decided.get(id)).copied();
-            // A manifest that lacks the rejection is older than it, as after a restore or a revert.
-            let is_older = vote.stance() == Stance::Reject
-                && !ids.iter().any(|id| rejected.contains(&id.to_string()));
-            stances
-                .insert(change.id().clone(), since.filter(|_| !is_older).unwrap_or(vote.stance()));
-        }
-        stances
-    }
-
     /// `opening` is the stance with which this owner opens the proposal, if it does.
     fn stance_on(
         &self,
         proposal: &Proposal,
         opening: Option<Stance>,
-        earlier: &BTreeMap<ProposalId, Stance>,
+        answer: Option<Answer>,
         decided: &mut Decided,
     ) -> Option<Stance> {
         if opening.is_none() && !proposal.is_open() {
             return None;
         }
-        let stance = match (opening, earlier.get(proposal.id())) {
+        let stance = match (opening, answer) {
             (Some(Stance::Propose), _) => Stance::Propose,
-            (_, Some(stance)) => *stance,
+            (_, Some(answer)) => answer.stance(),
             (_, None) if self.consents(proposal, &mut decided.unreached) => Stance::Consent,
             (carrying, None) => carrying?,
         };

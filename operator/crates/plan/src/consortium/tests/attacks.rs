@@ -87,7 +87,7 @@ impl World {
             change: Some(change.steps().clone()),
             update: signed.update,
             signatures: signed.signatures,
-            definition: None,
+            ..Vote::default()
         };
         self.say(hostile, &[vote]);
     }
@@ -164,7 +164,7 @@ impl World {
             change: Some(change.steps().clone()),
             update: signed.update,
             signatures: signed.signatures,
-            definition: None,
+            ..Vote::default()
         })
     }
 

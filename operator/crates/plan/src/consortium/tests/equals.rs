@@ -14,6 +14,7 @@ use super::owner::Engine;
 use super::world::World;
 use crate::consortium::change::Change;
 use crate::consortium::docket::Proposal;
+use crate::consortium::record::PROPOSAL_LIFETIME;
 use crate::consortium::settings::{Setting, members_version};
 use crate::consortium::{risks, unusual};
 use crate::signatures::SignedUpdate;
@@ -229,6 +230,41 @@ fn a_rejection_outlasts_the_approval_in_a_restored_manifest() {
     world.approve(1, &proposal);
     world.settle();
     assert_eq!(world.batch(), 7);
+}
+
+#[test]
+fn an_approval_expires_although_its_proposal_stays_open() {
+    let mut world = four();
+    let timeout = std::time::Duration::from_secs(9);
+    let slow = edited(&world, |config| edit::set_batch_timeout(config, timeout).unwrap());
+    propose(&mut world, slow.clone());
+    let proposal = first_open(&mut world);
+    world.approve(1, &proposal);
+    world.settle();
+    let has_timeout = |world: &World| world.bundle.orderer().unwrap().batch_timeout == timeout;
+    for _ in 0..10 {
+        world.now = world.now.saturating_add(PROPOSAL_LIFETIME / 10);
+        propose(&mut world, slow.clone());
+    }
+    world.approve(2, &proposal);
+    world.settle();
+    assert!(!has_timeout(&world));
+    world.approve(1, &proposal);
+    world.settle();
+    assert!(has_timeout(&world));
+}
+
+#[test]
+fn an_approval_in_a_manifest_from_another_ledger_signs_nothing() {
+    let mut world = World::of(4, Engine::Bft);
+    world.remove(0, 3);
+    let proposal = first_open(&mut world);
+    for index in [1, 2] {
+        world.approve(index, &proposal);
+        world.owners[index].record = None;
+    }
+    world.settle();
+    assert!(world.is_member(3));
 }
 
 #[test]
