@@ -1,7 +1,7 @@
 //! A history in which one of four or more companies on BFT misbehaves with its own keys.
 //!
-//! After each misdeed another company must commit and revoke a user, and nobody may have signed what the
-//! hostile company has proposed. In the end the others must expel it.
+//! After each misdeed another company must commit, revoke a user and get a true verdict, and nobody may
+//! have signed what the hostile company has proposed. In the end the others must expel it.
 
 use std::time::Duration;
 
@@ -14,10 +14,11 @@ use weft_plan::consortium::change::Change;
 use weft_plan::signatures::SignedUpdate;
 use weft_protos::board::{self, Stance, Vote};
 use weft_protos::common::Config;
+use weft_report::{Role, Standing};
 use weft_testkit::tx;
 use weft_types::Signer;
 
-use crate::checks::{PATIENCE, RECOVERY, never_forks};
+use crate::checks::{PATIENCE, RECOVERY, never_forks, verdict_is_true};
 use crate::consortium::{Consortium, pick};
 use crate::history::History;
 use crate::misdeeds::{self, Misdeed};
@@ -37,6 +38,7 @@ pub(crate) async fn random(all: &mut Consortium, events: usize) -> Result<(), Vi
         let victim = plot.victim();
         plot.revokes(victim).await?;
         plot.commits(victim).await?;
+        verdict_is_true(plot.all, victim).await?;
     }
     plot.all.remove(hostile);
     let deadline = Instant::now() + RECOVERY;
@@ -72,6 +74,9 @@ impl Plot<'_> {
     }
 
     async fn misbehave(&mut self) {
+        if self.all.rng.range(0, 5) == 0 {
+            return self.lie();
+        }
         let (bundle, victim) = (self.bundle(), self.victim());
         let Consortium { rng, companies, .. } = &mut *self.all;
         let (own, other) = (&companies[self.hostile], &companies[victim]);
@@ -87,6 +92,39 @@ impl Plot<'_> {
             None => {}
         }
         sleep(PAUSE).await;
+    }
+
+    fn lie(&mut self) {
+        let Consortium { rng, net, companies, .. } = &mut *self.all;
+        let orderer = companies[self.hostile].orderers[0];
+        let mut net = net.now();
+        let name = match rng.range(0, 4) {
+            0 => {
+                net.equivocate(orderer);
+                "its orderer signs two blocks".to_owned()
+            }
+            1 => {
+                let censors = rng.range(0, 3) > 0;
+                net.set_censoring(orderer, censors);
+                format!("its orderer censors: {censors}")
+            }
+            _ => {
+                let everybody = net.machines.iter().map(|it| it.node.endpoint.to_string());
+                let pretence = Standing {
+                    height: pick(rng, &[0, u64::MAX]),
+                    role: pick(rng, &[Role::Leader, Role::Follower, Role::Observer]),
+                    term: pick(rng, &[0, u64::MAX]),
+                    has_leader: rng.range(0, 2) == 0,
+                    reaches: everybody.take(pick(rng, &[0, usize::MAX])).collect(),
+                    ..Standing::default()
+                };
+                let name = format!("its orderer claims {:?} at {}", pretence.role, pretence.height);
+                net.machines[orderer].pretence = Some(pretence);
+                name
+            }
+        };
+        drop(net);
+        self.all.note(format_args!("company{}: {name}", self.hostile));
     }
 
     /// Another member's gateway stands for the hostile company's connections to all orderers.
@@ -112,7 +150,7 @@ impl Plot<'_> {
             change: Some(change.steps().clone()),
             update: signed.update,
             signatures: signed.signatures,
-            definition: None,
+            ..Vote::default()
         };
         let body = board::Statement {
             channel: bundle.channel_id().to_string(),

@@ -22,7 +22,7 @@ use weft_crypto::{Certificate, Digest};
 use weft_ordering_sim::fixture::{self, Kind};
 use weft_ordering_sim::{Disk, Host, World};
 use weft_protos::common::Block;
-use weft_report::NodeReport;
+use weft_report::{NodeReport, Standing};
 use weft_testkit::network::OrdererNode;
 use weft_types::Timestamp;
 
@@ -52,6 +52,8 @@ pub(crate) struct Machine {
     pub(crate) is_full: bool,
     /// Whether only its owner's control plane reaches it.
     pub(crate) is_cut_off: bool,
+    /// What an orderer tells other nodes of its standing, in place of the truth.
+    pub(crate) pretence: Option<Standing>,
     certificate: Certificate,
     board: Store,
     duty: Duty,
@@ -148,6 +150,7 @@ impl Net {
             is_up: true,
             is_full: false,
             is_cut_off: false,
+            pretence: None,
             certificate,
             duty,
         });

@@ -83,6 +83,20 @@ impl Net {
         self.world.submit(host, envelope.clone(), class)
     }
 
+    /// Has an orderer drop every transaction that it is given, or not.
+    pub(crate) fn set_censoring(&mut self, id: Id, censors: bool) {
+        let Some(host) = self.host(id) else { return };
+        self.world.host(host).censors = censors;
+    }
+
+    /// Has an orderer propose and vote for two blocks at once, until it restarts.
+    pub(crate) fn equivocate(&mut self, id: Id) {
+        let Some(host) = self.host(id) else { return };
+        let host = self.world.host(host);
+        host.lies = true;
+        host.running.iter_mut().for_each(|running| running.core.lie());
+    }
+
     /// Asks the peers for the blocks that the orderers may lack.
     pub(super) fn answer_questions(&mut self) {
         for Question { host, life, peers, number } in std::mem::take(&mut self.world.questions) {

@@ -79,6 +79,7 @@ impl Net {
             };
         };
         let is_served = self.serves(other, self.machines[id].node.msp_id.as_str());
+        let of = |other: Id| self.machines[other].pretence.clone().or_else(|| of(other));
         is_served.then(|| of(other)).flatten().map_or(Sighting::Withholds, Sighting::Serves)
     }
 
