@@ -9,8 +9,8 @@ use tokio::time::{Instant, timeout};
 use weft_client::{Board, ClientError, Connection, Copies, Orderer, Participation, Peer};
 use weft_config::{Bundle, Endpoint};
 use weft_crypto::{Certificate, Digest};
-use weft_model::NodeKind;
 use weft_model::sharing::Invitation;
+use weft_model::{NodeKind, channel_config};
 use weft_rpc::tls::RootSet;
 use weft_settings::AddressOverride;
 use weft_types::{MspId, Timestamp};
@@ -34,6 +34,47 @@ struct Organization {
     admin: Option<Actor>,
 }
 
+/// Whose the CAs and the orderers elsewhere are, by the configs that are trusted.
+#[derive(Clone, Default)]
+struct Owners {
+    /// By fingerprint.
+    of_cas: BTreeMap<Digest, BTreeSet<MspId>>,
+    of_orderers: BTreeMap<Endpoint, BTreeSet<MspId>>,
+}
+
+impl Owners {
+    fn learn(&mut self, bundle: &Bundle) {
+        for (owner, pem) in bundle.tls_cas() {
+            let Ok(ca) = Certificate::from_channel_pem(pem) else { continue };
+            self.of_cas.entry(ca.fingerprint()).or_default().insert(owner.clone());
+        }
+        let listed = bundle.orderer_endpoints().into_iter().map(|(_, at)| at.clone());
+        for at in listed.chain(channel_config::consenters(bundle)) {
+            let owners = bundle.orderer_owners(&at).into_iter().cloned();
+            self.of_orderers.entry(at.clone()).or_default().extend(owners);
+        }
+    }
+
+    /// The organizations whose CAs vouch for a node; none if that is not known. The MSP id of an
+    /// orderer may be that of the organization that asks.
+    fn of<'a>(&'a self, node: &'a NodeRef) -> Vec<&'a MspId> {
+        match node.organization.as_str() {
+            PEERS_ELSEWHERE => vec![&node.msp_id],
+            ELSEWHERE => match self.of_orderers.get(&node.endpoint) {
+                Some(owners) if owners.contains(&node.msp_id) => vec![&node.msp_id],
+                owners => owners.into_iter().flatten().collect(),
+            },
+            _ => Vec::new(),
+        }
+    }
+
+    /// A CA that no config has is the owner's own choice, or an invitation's.
+    fn vouches(&self, ca: &Certificate, owners: &[&MspId]) -> bool {
+        let listers = self.of_cas.get(&ca.fingerprint());
+        listers.is_none_or(|listers| owners.iter().any(|owner| listers.contains(*owner)))
+    }
+}
+
 /// Reaches nodes in the names of their organizations' administrators. Cheap to make and to clone.
 #[derive(Clone)]
 pub struct Access {
@@ -41,6 +82,7 @@ pub struct Access {
     /// For the calls that [`Nodes`] lacks, which concern contracts, snapshots and copies.
     connections: Connections,
     organizations: BTreeMap<String, Organization>,
+    owners: Owners,
     delay: Duration,
     overrides: Vec<AddressOverride>,
     unaware: Vec<String>,
@@ -61,6 +103,7 @@ impl Access {
             nodes: Arc::new(connections.clone()),
             connections,
             organizations: BTreeMap::new(),
+            owners: Owners::default(),
             delay: Duration::ZERO,
             overrides: Vec::new(),
             unaware: Vec::new(),
@@ -143,7 +186,8 @@ impl Access {
         access
     }
 
-    /// Asks the orderers and peers of a config in the name of that organization's administrator.
+    /// Asks the orderers and peers of a config in the name of that organization's administrator. Each
+    /// needs a certificate from a CA of its own organization.
     #[must_use]
     pub fn trusting(&self, organization: &str, bundle: &Bundle) -> Access {
         let roots = |orgs: Vec<&weft_config::Organization>| -> Vec<Certificate> {
@@ -162,6 +206,7 @@ impl Access {
             organization,
             roots(members.map(|found| &found.org).collect()),
         );
+        access.owners.learn(bundle);
         access
     }
 
@@ -293,7 +338,7 @@ impl Access {
         node: &NodeRef,
         organization: &str,
     ) -> Result<Box<dyn Node>, ClientError> {
-        Ok(self.nodes.node(node, self.actor(organization)?, self.roots(node)))
+        Ok(self.nodes.node(node, self.actor(organization)?, &self.roots(node)))
     }
 
     /// Hash of the TLS certificate that a node serves with now.
@@ -375,11 +420,13 @@ impl Access {
     }
 
     fn remote(&self, node: &NodeRef, organization: &str) -> Result<Remote, ClientError> {
-        Ok(self.connections.to(node, self.actor(organization)?, self.roots(node)))
+        Ok(self.connections.to(node, self.actor(organization)?, &self.roots(node)))
     }
 
-    fn roots(&self, node: &NodeRef) -> &[Certificate] {
-        self.organizations.get(&node.organization).map_or(&[], |known| &known.roots)
+    fn roots(&self, node: &NodeRef) -> Vec<Certificate> {
+        let owners = self.owners.of(node);
+        let all = self.organizations.get(&node.organization).into_iter().flat_map(|it| &it.roots);
+        all.filter(|ca| owners.is_empty() || self.owners.vouches(ca, &owners)).cloned().collect()
     }
 }
 
@@ -417,5 +464,28 @@ mod tests {
         assert!(is_asked(turn.clone(), &own).await);
         assert!(is_asked(turn.clone(), &peer("127.0.0.1:3")).await);
         assert!(is_asked(turn.clone().for_one_turn(), &silent).await);
+    }
+
+    #[test]
+    fn a_members_ca_vouches_for_no_node_of_another() {
+        use weft_config::genesis::OrgProfile;
+        use weft_testkit::{Network, Org};
+
+        let network = Network::new(2, 1);
+        let address = network.orderers[0].endpoint.clone();
+        let rival = Org::new("RivalMSP");
+        let mut profile = network.bft_profile("supply");
+        let claim = OrgProfile::ordering(&rival.msp_id, rival.msp_config(), vec![address.clone()]);
+        profile.orderer.orgs.push(claim);
+        let ca = |org: &Org| org.tls_ca.certificate().clone();
+        let (own, partner) = (network.org(1), network.org(2));
+        let access = Access::default()
+            .with_organization("own", own.msp_id.clone(), vec![ca(own)], None)
+            .trusting("own", &weft_testkit::network::bundle(&profile));
+
+        let orderer = access.elsewhere(address.clone(), rival.msp_id.clone());
+        assert_eq!(access.roots(&orderer), [ca(&network.orderer_org)]);
+        let peer = access.elsewhere_as(NodeKind::Peer, address, partner.msp_id.clone());
+        assert_eq!(access.roots(&peer), [ca(partner)]);
     }
 }

@@ -18,7 +18,7 @@ pub struct PeerCertificates {
     presented: Arc<[CertificateDer<'static>]>,
     accepted: bool,
     hash: Option<Digest>,
-    ca: Option<Digest>,
+    holder: Option<Holder>,
     expires: Option<Timestamp>,
     session: TlsSession,
 }
@@ -28,7 +28,7 @@ impl PeerCertificates {
     pub fn new(chain: Vec<CertificateDer<'static>>) -> Self {
         let hash = chain.first().map(|leaf| tls_certificate_hash(leaf));
         let (accepted, session) = (hash.is_some(), TlsSession::default());
-        Self { accepted, presented: chain.into(), hash, ca: None, expires: None, session }
+        Self { accepted, presented: chain.into(), hash, holder: None, expires: None, session }
     }
 
     /// The same certificates, presented in this session.
@@ -36,13 +36,13 @@ impl PeerCertificates {
         Self { session, ..self }
     }
 
-    /// The same certificates as `roots` verify them now, with the chain's CA among the roots.
+    /// The same certificates as `roots` verify them now, with the holder of their share.
     pub(crate) fn verified_by(self, roots: &RootSet, now: UnixTime) -> Self {
         let accepted = roots.verify_client(&self.presented, now).is_ok();
-        let ca = accepted.then(|| roots.ca_of(&self.presented, now)).flatten();
+        let holder = accepted.then(|| roots.holder_of(&self.presented, now)).flatten();
         let leaf = self.presented.first().filter(|_| accepted);
         let expires = leaf.and_then(|leaf| Some(Certificate::from_der(leaf).ok()?.not_after()));
-        Self { accepted, ca, expires, ..self }
+        Self { accepted, holder, expires, ..self }
     }
 
     /// Whether the client's certificate was accepted, and has expired since.
@@ -104,9 +104,6 @@ impl PeerInfo {
     /// The holder whose share the connection's calls use.
     #[must_use]
     pub fn holder(&self) -> Holder {
-        match self.certificates.ca {
-            Some(ca) => Holder::Authority(ca),
-            None => Holder::address(self.remote),
-        }
+        self.certificates.holder.clone().unwrap_or_else(|| Holder::address(self.remote))
     }
 }

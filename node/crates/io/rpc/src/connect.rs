@@ -21,6 +21,7 @@ use tower::service_fn;
 use weft_base::address::HostPort;
 use weft_crypto::{Digest, Suite};
 use weft_settings::{AddressOverride, Limits};
+use weft_types::MspId;
 
 pub(crate) use dial::Dialer;
 pub use error::{ConnectError, explain};
@@ -72,6 +73,8 @@ pub enum Roots {
     /// The connector's own server roots at the time of connecting.
     #[default]
     Node,
+    /// The same without the CAs that only other organizations than these list in channels.
+    Of(Vec<MspId>),
     /// Only these.
     Fixed(Vec<CertificateDer<'static>>),
 }
@@ -118,9 +121,16 @@ impl Endpoint {
                 ClientIdentity::Anonymous => one,
                 ClientIdentity::Fixed(identity) => identity.leaf_sha256(),
             });
-            if let Roots::Fixed(roots) = &tls.roots {
-                parts.push(one);
-                parts.extend(roots.iter().map(|root| hash(root)));
+            match &tls.roots {
+                Roots::Node => {}
+                Roots::Of(owners) => {
+                    parts.push(none);
+                    parts.extend(owners.iter().map(|owner| hash(owner.as_str().as_bytes())));
+                }
+                Roots::Fixed(roots) => {
+                    parts.push(one);
+                    parts.extend(roots.iter().map(|root| hash(root)));
+                }
             }
         }
         Suite::P256Sha256.hash_parts(parts)
@@ -278,7 +288,12 @@ impl Connector {
                     source: Arc::new(source),
                 })?;
                 let speaks_first = alpn == Alpn::H2;
-                Some(DialTls { name, own, roots, alpn, pinned: tls.pinned.clone(), speaks_first })
+                let owners = match &tls.roots {
+                    Roots::Of(owners) => Some(owners.clone()),
+                    Roots::Node | Roots::Fixed(_) => None,
+                };
+                let pinned = tls.pinned.clone();
+                Some(DialTls { name, own, roots, owners, alpn, pinned, speaks_first })
             }
         };
         let address = way.map_or(address, |way| way.address);
@@ -288,7 +303,7 @@ impl Connector {
     /// The client's own material for an endpoint, and the roots for the server's certificate.
     fn material(&self, tls: &EndpointTls) -> Result<(ReloadingTls, RootSet), TlsError> {
         let roots = match &tls.roots {
-            Roots::Node => self.tls.server_roots().clone(),
+            Roots::Node | Roots::Of(_) => self.tls.server_roots().clone(),
             Roots::Fixed(certificates) => RootSet::fixed(certificates.clone())?,
         };
         let other = |identity| {

@@ -21,16 +21,17 @@ struct IdentityOwner {
 /// Whose share something is.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Holder {
-    /// Clients with TLS certificates from one CA, by the hash of its name and key.
+    /// Clients with TLS certificates from one CA of the node's own files, or from the CAs that the same
+    /// several organizations list.
     Authority(Digest),
-    /// An organization by its MSP id, after a signature of one of its identities was verified.
+    /// An organization by its MSP id, after its signature or its TLS certificate was verified.
     Organization(Arc<str>),
     /// Unauthenticated callers from one address or IPv6 network.
     Address(IpAddr),
 }
 
 impl Holder {
-    /// The organization of a signer. Only for verified signatures.
+    /// An organization that has proved itself.
     #[must_use]
     pub fn organization(msp_id: &MspId) -> Self {
         Self::Organization(msp_id.as_str().into())

@@ -79,3 +79,24 @@ fn a_namesake_with_the_same_key_and_many_constraints_hides_no_ca() {
     let chain = [leaf_of(&below, &["client"; 100]), below.der()];
     roots.verify_client(&chain, UnixTime::now()).unwrap();
 }
+
+#[tokio::test]
+async fn a_ca_vouches_only_for_the_servers_of_its_organization() {
+    use weft_rpc::connect::{ConnectError, EndpointTls, Roots};
+
+    let [own, rival] = ["Own", "Rival"].map(|id| weft_types::MspId::new(id).unwrap());
+    let (true_ca, rivals_ca) = (Ca::new("ca"), Ca::new("ca"));
+    let roots = RootSet::new();
+    let copy = (rival.clone(), true_ca.der());
+    roots.set_owned("channel", vec![copy, (rival, rivals_ca.der()), (own.clone(), true_ca.der())]);
+    let connect = async |ca: &Ca| {
+        let tls = tls_of(ca, "127.0.0.1", &roots);
+        let server = Server::start(Security::tls(&tls, ClientAuth::Optional)).await;
+        let checks = EndpointTls { roots: Roots::Of(vec![own.clone()]), ..EndpointTls::default() };
+        let endpoint = Endpoint { address: server.address.clone(), tls: Some(checks) };
+        connector(tls).connect(&endpoint).await
+    };
+    connect(&true_ca).await.unwrap();
+    let refused = connect(&rivals_ca).await;
+    assert!(matches!(refused, Err(ConnectError::Foreign { .. })), "{refused:?}");
+}

@@ -22,6 +22,7 @@
 
 #![deny(rustdoc::broken_intra_doc_links)]
 
+mod addresses;
 pub mod application;
 pub mod block;
 pub mod bundle;

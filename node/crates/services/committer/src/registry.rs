@@ -548,13 +548,14 @@ struct ChannelRoots(ReloadingTls);
 impl ConfigListener for ChannelRoots {
     fn configured(&self, bundle: &Bundle) {
         let source = format!("channel/{}", bundle.channel_id());
-        let roots = bundle.tls_root_certs().into_iter();
-        let roots: Vec<_> = roots
-            .flat_map(|pem| certificates_from_pem(&pem, &source).unwrap_or_default())
-            .collect();
+        let mut roots = Vec::new();
+        for (owner, pem) in bundle.tls_cas() {
+            let cas = certificates_from_pem(pem, &source).unwrap_or_default();
+            roots.extend(cas.into_iter().map(|ca| (owner.clone(), ca)));
+        }
         for set in [self.0.server_roots(), self.0.client_roots()] {
             set.set_revoked(&source, bundle.tls_revocation_lists());
-            for refused in set.set(&source, roots.clone()) {
+            for refused in set.set_owned(&source, roots.clone()) {
                 tracing::warn!(
                     { field::CHANNEL } = %bundle.channel_id(), index = refused.index,
                     reason = refused.reason, "a TLS CA of the channel cannot be used"

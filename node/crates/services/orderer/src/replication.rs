@@ -27,7 +27,7 @@ use weft_protos::orderer::atomic_broadcast_client::AtomicBroadcastClient;
 use weft_protos::orderer::deliver_response::Type;
 use weft_protos::orderer::seek_info::{SeekBehavior, SeekErrorResponse};
 use weft_rpc::clock::now;
-use weft_rpc::connect::{ConnectError, Endpoint, Inflow};
+use weft_rpc::connect::{ConnectError, Endpoint, EndpointTls, Inflow, Roots};
 use weft_types::block;
 use weft_types::seek::{Position, Seek};
 use weft_types::{BlockNumber, ChannelId, SignError};
@@ -158,7 +158,7 @@ impl Work {
         let consenters = self.pull.consenters();
         let mut asked = Vec::new();
         for source in &consenters {
-            let copy = one(&self.context, self.pull.channel(), source, Position::Block(0));
+            let copy = one(&self.context, self.pull.bundle(), source, Position::Block(0));
             asked.push(timeout(limit, copy));
         }
         let copies: Vec<Block> = join_all(asked).await.into_iter().flatten().flatten().collect();
@@ -206,7 +206,7 @@ impl Work {
         let mut seek = Seek::range(start, stop, behavior);
         seek.error_response = SeekErrorResponse::BestEffort;
         let opening = async {
-            let endpoint = Endpoint::tls(source.address.clone());
+            let endpoint = endpoint_of(self.pull.bundle(), source);
             let connected = self.context.pool.connector().connect_for_blocks(&endpoint).await;
             let (transport, inflow) = connected.map_err(PullError::Connect)?;
             Ok((request(&self.context, self.pull.channel(), transport, seek).await?, inflow))
@@ -246,15 +246,26 @@ fn block_of(response: Option<DeliverResponse>) -> Result<Block, PullError> {
     }
 }
 
+/// Only the CAs of its own organization vouch for a source that the config names.
+fn endpoint_of(bundle: &Bundle, source: &Source) -> Endpoint {
+    let address = source.address.parse::<weft_config::Endpoint>().ok();
+    let owners = address.map(|address| bundle.orderer_owners(&address)).unwrap_or_default();
+    let roots = match owners.is_empty() {
+        true => Roots::Node,
+        false => Roots::Of(owners.into_iter().cloned().collect()),
+    };
+    let tls = EndpointTls { roots, ..EndpointTls::default() };
+    Endpoint { address: source.address.clone(), tls: Some(tls) }
+}
+
 async fn open(
     context: &Context,
-    channel: &ChannelId,
+    bundle: &Bundle,
     source: &Source,
     seek: Seek,
 ) -> Result<Streaming<DeliverResponse>, PullError> {
-    let endpoint = Endpoint::tls(source.address.clone());
-    let transport = context.pool.get(&endpoint).map_err(PullError::Connect)?;
-    request(context, channel, transport, seek).await
+    let transport = context.pool.get(&endpoint_of(bundle, source)).map_err(PullError::Connect)?;
+    request(context, bundle.channel_id(), transport, seek).await
 }
 
 async fn request(
@@ -307,13 +318,13 @@ fn client(transport: Transport, limit: usize) -> AtomicBroadcastClient<Transport
 /// One block that a source has, unverified.
 async fn one(
     context: &Context,
-    channel: &ChannelId,
+    bundle: &Bundle,
     source: &Source,
     at: Position,
 ) -> Result<Block, PullError> {
     let mut seek = Seek::one(at);
     seek.error_response = SeekErrorResponse::BestEffort;
-    let mut blocks = open(context, channel, source, seek).await?;
+    let mut blocks = open(context, bundle, source, seek).await?;
     let next = blocks.message().await.map_err(|status| PullError::Call(Box::new(status)))?;
     block_of(next)
 }
@@ -331,8 +342,8 @@ pub(crate) fn copies(
     let copy_at = |source: Source| {
         let address = source.address.clone();
         let context = Arc::clone(context);
-        let channel = bundle.channel_id().clone();
-        let opening = async move { open(&context, &channel, &source, seek).await };
+        let bundle = bundle.clone();
+        let opening = async move { open(&context, &bundle, &source, seek).await };
         (address, stream::once(opening).map_ok(blocks_of).try_flatten().boxed())
     };
     sources(&context.settings.external_address, bundle).into_iter().map(copy_at).collect()
@@ -361,7 +372,7 @@ pub async fn is_behind(
         let (channel, from, trusted) = (channel.clone(), from.clone(), trusted.clone());
         let (context, mut pull) = (&context, Pull::new(channel, own.clone(), from, None, trusted));
         async move {
-            let asked = timeout(PROBE, one(context, pull.channel(), &source, next)).await;
+            let asked = timeout(PROBE, one(context, pull.bundle(), &source, next)).await;
             asked.ok().and_then(Result::ok).is_some_and(|block| pull.take(block).is_ok())
         }
     });
@@ -371,10 +382,10 @@ pub async fn is_behind(
 /// Number of the newest block that a source says it has.
 async fn newest(
     context: &Context,
-    channel: &ChannelId,
+    bundle: &Bundle,
     source: &Source,
 ) -> Result<BlockNumber, PullError> {
-    let block = one(context, channel, source, Position::Newest).await?;
+    let block = one(context, bundle, source, Position::Newest).await?;
     block::header(&block)
         .map(|header| header.number)
         .map_err(|error| PullError::Refused(RefusedBlock::Link(error)))
@@ -391,7 +402,7 @@ pub async fn look_ahead(
     let limit = context.settings.cluster.replication.pull_timeout;
     let mut height = 0;
     for source in all_sources(&context, &trusted) {
-        let asked = timeout(limit, newest(&context, &channel, &source)).await;
+        let asked = timeout(limit, newest(&context, &trusted, &source)).await;
         let number = asked.ok().and_then(Result::ok);
         height = height.max(number.map_or(0, |number| number.saturating_add(1)));
     }

@@ -137,13 +137,18 @@ impl Pull {
     /// Whether to wait at a source for blocks that it does not have yet. Only consenters are sure to get
     /// them: two followers could wait for each other.
     pub fn waits_at(&self, source: &Source) -> bool {
-        let consenters = consenter_addresses(self.chain.bundle.as_ref().unwrap_or(&self.trusted));
+        let consenters = consenter_addresses(self.bundle());
         consenters.is_empty() || consenters.contains(&source.address)
     }
 
     /// The channel.
     pub fn channel(&self) -> &ChannelId {
         &self.channel
+    }
+
+    /// The configuration that names the orderers.
+    pub fn bundle(&self) -> &Bundle {
+        self.chain.bundle.as_ref().unwrap_or(&self.trusted)
     }
 
     /// Number of the next block.
@@ -201,7 +206,7 @@ impl Pull {
     /// [`RefusedBlock::Link`] or [`RefusedBlock::Block`]; the chain stays as it was.
     pub fn take(&mut self, block: Block) -> Result<Pulled, RefusedBlock> {
         let header = block::header(&block).map_err(RefusedBlock::Link)?;
-        let suite = self.chain.bundle.as_ref().unwrap_or(&self.trusted).suite();
+        let suite = self.bundle().suite();
         let (number, hash) = (header.number, block::header_hash(suite, header));
         if number != self.chain.height {
             let expected = self.chain.height;
@@ -262,7 +267,7 @@ pub fn sources(own: &str, bundle: &Bundle) -> Vec<Source> {
 /// The `later` sources, and then the other [`sources`].
 pub fn sources_after(later: &[Source], own: &str, bundle: &Bundle) -> Vec<Source> {
     let later = later.iter().map(|source| source.address.clone());
-    let endpoints = bundle.orderer_endpoints().into_iter().map(|(_, at)| at.to_string());
+    let endpoints = bundle.dialled_endpoints().into_iter().map(|(_, at)| at.to_string());
     let mut addresses: Vec<String> = Vec::new();
     for address in later.chain(consenter_addresses(bundle)).chain(endpoints) {
         if address != own && !addresses.contains(&address) {

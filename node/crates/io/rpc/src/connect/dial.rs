@@ -16,6 +16,7 @@ use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
+use weft_types::MspId;
 
 use super::error::ConnectError;
 use super::resolve::resolve;
@@ -44,6 +45,8 @@ pub(super) struct DialTls {
     pub(super) name: ServerName<'static>,
     pub(super) own: ReloadingTls,
     pub(super) roots: RootSet,
+    /// The organizations whose roots count, unless all do.
+    pub(super) owners: Option<Vec<MspId>>,
     pub(super) alpn: Alpn,
     pub(super) pinned: Option<CertificateDer<'static>>,
     /// Whether the server speaks before it is asked.
@@ -147,6 +150,10 @@ impl Dialer {
         let mut stream = connector.connect(tls.name.clone(), socket).await.map_err(failed)?;
         if mixes_profiles(stream.get_ref().1) {
             return Err(self.refused(HandshakeFailure::Mixed));
+        }
+        let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
+        if tls.owners.as_ref().is_some_and(|owners| !tls.roots.is_server_of(chain, owners)) {
+            return Err(ConnectError::Foreign { address: self.address.clone() });
         }
         let shown = asked.shown();
         let verified_later = stream.get_ref().1.protocol_version()

@@ -48,6 +48,12 @@ pub enum ConnectError {
         /// The address given.
         address: String,
     },
+    /// The server's certificate is from a CA of another organization than the address's.
+    #[error("failed to recognise {address}: its certificate is from another organization's CA")]
+    Foreign {
+        /// The address given.
+        address: String,
+    },
     /// Connecting took longer than the dial timeout.
     #[error("failed to connect to {address} in {} ms", limit.as_millis())]
     Timeout {

@@ -95,3 +95,24 @@ fn a_certificate_counts_only_under_roots_that_accept_it() {
     assert!(member.stand_under(&roots, now) && !stranger.stand_under(&roots, now));
     assert!(PeerCertificates::default().stand_under(&roots, now));
 }
+
+#[test]
+fn an_organization_has_one_share_however_many_cas_it_lists() {
+    let [first, second, theirs] = ["first", "second", "theirs"].map(Ca::new);
+    let [flood, other] = ["Flood", "Other"].map(|id| weft_types::MspId::new(id).unwrap());
+    let mut cas = vec![
+        (flood.clone(), first.der()),
+        (flood.clone(), second.der()),
+        (other.clone(), theirs.der()),
+    ];
+    let roots = RootSet::new();
+    roots.set_owned("channel/supply", cas.clone());
+    let holder = |ca: &Ca| roots.holder_of(&[ca.leaf()], UnixTime::now()).unwrap();
+    assert_eq!(holder(&first), Holder::organization(&flood));
+    assert_eq!(holder(&second), Holder::organization(&flood));
+    assert_eq!(holder(&theirs), Holder::organization(&other));
+
+    cas.push((flood, theirs.der()));
+    roots.set_owned("channel/supply", cas);
+    assert_ne!(holder(&theirs), holder(&first), "a copy of a CA does not capture its clients");
+}

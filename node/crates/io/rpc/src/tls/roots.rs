@@ -1,6 +1,6 @@
 //! The trusted CA certificates of the other side.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -13,11 +13,13 @@ use rustls_pki_types::{CertificateDer, CertificateRevocationListDer, Der, TrustA
 use tokio::sync::watch;
 use weft_crypto::cert::signed_parts;
 use weft_crypto::{Certificate, Crl, Digest, Suite, der};
+use weft_types::MspId;
 
-use webpki::EndEntityCert;
+use webpki::{EndEntityCert, KeyUsage};
 
 use super::trust::Trust;
 use super::{Offer, Profile, TlsError};
+use crate::holder::Holder;
 
 /// A set of trusted CA certificates that can change while it is in use. Clones share the set. A
 /// change applies to later handshakes; open connections continue, but a listener closes those with
@@ -49,6 +51,8 @@ struct Shared {
 #[derive(Default, Clone)]
 struct Sources {
     roots: BTreeMap<String, Vec<CertificateDer<'static>>>,
+    /// The organizations that list the CAs of a source, unless it is the node's own.
+    owners: BTreeMap<String, Vec<(Digest, MspId)>>,
     crls: Vec<CertificateRevocationListDer<'static>>,
     revoked: BTreeMap<String, Vec<(Certificate, Crl)>>,
 }
@@ -57,6 +61,8 @@ struct Sources {
 pub(crate) struct Verifiers {
     /// A profile without roots is absent: none of its certificates is trusted.
     profiles: BTreeMap<Profile, Trust>,
+    /// By [`anchor_id`]. A CA that the node trusts of its own accord is absent.
+    owners: BTreeMap<Digest, BTreeSet<MspId>>,
     revoked: Vec<(Certificate, Crl)>,
 }
 
@@ -146,14 +152,38 @@ impl RootSet {
         source: &str,
         certificates: Vec<CertificateDer<'static>>,
     ) -> Vec<RefusedRoot> {
+        self.replace(source, certificates, None)
+    }
+
+    /// The same for a channel's CAs, each with the organization that lists it.
+    pub fn set_owned(
+        &self,
+        source: &str,
+        cas: Vec<(MspId, CertificateDer<'static>)>,
+    ) -> Vec<RefusedRoot> {
+        let owners = cas.iter().filter_map(|(owner, ca)| Some((ca_id(ca)?, owner.clone())));
+        let owners = Some(owners.collect());
+        self.replace(source, cas.into_iter().map(|(_, ca)| ca).collect(), owners)
+    }
+
+    fn replace(
+        &self,
+        source: &str,
+        certificates: Vec<CertificateDer<'static>>,
+        owners: Option<Vec<(Digest, MspId)>>,
+    ) -> Vec<RefusedRoot> {
         let (good, refused) = sort_out(certificates);
         let mut sources = self.shared.sources.lock();
-        if sources.roots.get(source) != Some(&good) {
+        if sources.roots.get(source) != Some(&good) || sources.owners.get(source) != owners.as_ref()
+        {
             let before: Vec<CertificateDer<'static>> =
                 distinct(&sources).into_iter().cloned().collect();
             sources.roots.insert(source.to_owned(), good);
+            sources.owners.remove(source);
+            sources.owners.extend(owners.map(|owners| (source.to_owned(), owners)));
+            let has_same_owners = self.verifiers().owners == owners_by_ca(&sources);
             // Most channels bring no new CA, and a change has every open connection verified again.
-            if !before.iter().eq(distinct(&sources)) {
+            if !before.iter().eq(distinct(&sources)) || !has_same_owners {
                 self.rebuild(&sources);
             }
         }
@@ -198,6 +228,7 @@ impl RootSet {
     pub fn remove(&self, source: &str) {
         let mut sources = self.shared.sources.lock();
         sources.revoked.remove(source);
+        sources.owners.remove(source);
         if sources.roots.remove(source).is_some() {
             self.rebuild(&sources);
         }
@@ -241,16 +272,51 @@ impl RootSet {
         *self.shared.version.borrow()
     }
 
-    /// The CA of a client's chain (leaf first), by the hash of its name and its key; `None` for a
-    /// chain that no CA of the set has signed. Additional certificates outside of the path to the
-    /// CA are ignored.
-    pub(crate) fn ca_of(&self, chain: &[CertificateDer<'static>], now: UnixTime) -> Option<Digest> {
-        let (leaf, intermediates) = chain.split_first()?;
-        let now = self.time_for(leaf, now);
-        let anchor = self.verifiers().of(leaf).ok()?.find_anchor(leaf, intermediates, now)?;
-        let parts = [anchor.subject.as_ref(), anchor.subject_public_key_info.as_ref()];
+    /// Whose share a client with this chain (leaf first) uses; `None` if no CA of the set has signed it.
+    /// More CAs bring an organization no more shares. A CA that several list has a share apart from
+    /// theirs, so that a copy of it does not put its clients into the copier's share.
+    pub(crate) fn holder_of(
+        &self,
+        chain: &[CertificateDer<'static>],
+        now: UnixTime,
+    ) -> Option<Holder> {
+        let verifiers = self.verifiers();
+        let mut owners = BTreeSet::new();
+        for ca in self.cas_of(chain, now, KeyUsage::client_auth()) {
+            let Some(listers) = verifiers.owners.get(&ca) else {
+                return Some(Holder::Authority(ca));
+            };
+            owners.extend(listers.iter());
+        }
+        if owners.len() < 2 {
+            return owners.pop_first().map(Holder::organization);
+        }
         let suite = Suite::P256Sha256;
-        Some(suite.hash_parts(parts.map(|part| suite.hash(part))))
+        let names = owners.iter().map(|owner| suite.hash(owner.as_str().as_bytes()));
+        Some(Holder::Authority(suite.hash_parts(Vec::from_iter(names))))
+    }
+
+    /// Whether a server's chain is from a CA of one of these organizations, or of the node's own sources.
+    pub(crate) fn is_server_of(&self, chain: &[CertificateDer<'static>], owners: &[MspId]) -> bool {
+        let verifiers = self.verifiers();
+        self.cas_of(chain, UnixTime::now(), KeyUsage::server_auth()).iter().any(|ca| {
+            let listers = verifiers.owners.get(ca);
+            listers.is_none_or(|listers| owners.iter().any(|owner| listers.contains(owner)))
+        })
+    }
+
+    /// The CAs of the set above a leaf. Certificates outside of the paths to them are ignored.
+    fn cas_of(
+        &self,
+        chain: &[CertificateDer<'static>],
+        now: UnixTime,
+        usage: KeyUsage,
+    ) -> Vec<Digest> {
+        let Some((leaf, intermediates)) = chain.split_first() else { return Vec::new() };
+        let verifiers = self.verifiers();
+        let Ok(trust) = verifiers.of(leaf) else { return Vec::new() };
+        let anchors = trust.find_anchors(leaf, intermediates, self.time_for(leaf, now), usage);
+        anchors.iter().map(anchor_id).collect()
     }
 
     /// Checks a client's chain (leaf first) against the present set.
@@ -305,7 +371,8 @@ impl RootSet {
         };
         let profiles = stores.into_iter().filter_map(trusted).collect();
         let revoked = sources.revoked.values().flatten().cloned().collect();
-        self.shared.verifiers.store(Arc::new(Verifiers { profiles, revoked }));
+        let owners = owners_by_ca(sources);
+        self.shared.verifiers.store(Arc::new(Verifiers { profiles, owners, revoked }));
         self.shared.version.send_modify(|version| *version += 1);
     }
 }
@@ -321,6 +388,29 @@ fn distinct(sources: &Sources) -> Vec<&CertificateDer<'static>> {
     all.sort_unstable_by(|a, b| a.as_ref().cmp(b.as_ref()));
     all.dedup();
     all
+}
+
+/// The hash of a CA's name and key, which all its certificates share.
+fn anchor_id(anchor: &TrustAnchor<'_>) -> Digest {
+    let parts = [anchor.subject.as_ref(), anchor.subject_public_key_info.as_ref()];
+    let suite = Suite::P256Sha256;
+    suite.hash_parts(parts.map(|part| suite.hash(part)))
+}
+
+fn ca_id(certificate: &CertificateDer<'_>) -> Option<Digest> {
+    Some(anchor_id(&webpki::anchor_from_trusted_cert(certificate).ok()?))
+}
+
+fn owners_by_ca(sources: &Sources) -> BTreeMap<Digest, BTreeSet<MspId>> {
+    let mut owners: BTreeMap<Digest, BTreeSet<MspId>> = BTreeMap::new();
+    for (ca, owner) in sources.owners.values().flatten() {
+        owners.entry(*ca).or_default().insert(owner.clone());
+    }
+    let own = sources.roots.iter().filter(|(source, _)| !sources.owners.contains_key(*source));
+    for ca in own.flat_map(|(_, cas)| cas).filter_map(ca_id) {
+        owners.remove(&ca);
+    }
+    owners
 }
 
 fn sort_out(
@@ -372,8 +462,8 @@ mod tests {
             let leaf = CertificateParams::default().signed_by(&key(), ca).unwrap();
             let chain = [leaf.der().clone()];
             let alone = RootSet::fixed(vec![ca.der().clone()]).unwrap();
-            let expected = alone.ca_of(&chain, UnixTime::now()).unwrap();
-            assert_eq!(roots.ca_of(&chain, UnixTime::now()), Some(expected));
+            let expected = alone.holder_of(&chain, UnixTime::now()).unwrap();
+            assert_eq!(roots.holder_of(&chain, UnixTime::now()), Some(expected));
         }
     }
 }

@@ -4,6 +4,7 @@
 //! of a channel adds anchors with names of its own choice. So the anchors are split into stores, each
 //! with a budget of its own that its anchors cannot use up. Usually there is one store.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -15,7 +16,7 @@ use rustls::{CertificateError, Error, RootCertStore};
 use rustls_pki_types::{
     CertificateDer, CertificateRevocationListDer, ServerName, TrustAnchor, UnixTime,
 };
-use webpki::{EndEntityCert, KeyUsage};
+use webpki::{EndEntityCert, KeyUsage, VerifiedPath};
 
 use super::Profile;
 
@@ -67,22 +68,36 @@ impl Trust {
         self.try_stores(|store| store.client.verify_client_cert(leaf, intermediates, now))
     }
 
-    /// The anchor at which a client's chain ends.
-    pub(super) fn find_anchor(
+    /// All anchors at which a chain can end. The first alone may be another member's copy of an
+    /// intermediate CA.
+    pub(super) fn find_anchors(
         &self,
         leaf: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
-    ) -> Option<TrustAnchor<'static>> {
+        usage: KeyUsage,
+    ) -> Vec<TrustAnchor<'static>> {
         let algorithms = self.profile.provider().signature_verification_algorithms.all;
-        let leaf = EndEntityCert::try_from(leaf).ok()?;
-        self.stores.iter().find_map(|store| {
+        let Ok(leaf) = EndEntityCert::try_from(leaf) else { return Vec::new() };
+        let found = RefCell::new(Vec::new());
+        // The search goes on after a path that is refused.
+        let note = |path: &VerifiedPath<'_>| -> Result<(), webpki::Error> {
+            found.borrow_mut().push(path.anchor().to_owned());
+            Err(webpki::Error::UnknownIssuer)
+        };
+        for store in &self.stores {
             let roots = &store.anchors.roots;
-            let usage = KeyUsage::client_auth();
-            let path =
-                leaf.verify_for_usage(algorithms, roots, intermediates, now, usage, None, None);
-            Some(path.ok()?.anchor().to_owned())
-        })
+            let _ = leaf.verify_for_usage(
+                algorithms,
+                roots,
+                intermediates,
+                now,
+                usage,
+                None,
+                Some(&note),
+            );
+        }
+        found.take()
     }
 
     /// The first success, or else the most telling error.

@@ -113,7 +113,7 @@ impl ServerEndpoint {
     /// The orderers of a channel: the organizations' endpoints, else those of the whole channel.
     #[must_use]
     pub fn orderers(bundle: &Bundle) -> Vec<Self> {
-        let listed = bundle.orderer_endpoints().into_iter().map(|(owner, endpoint)| {
+        let listed = bundle.dialled_endpoints().into_iter().map(|(owner, endpoint)| {
             let address = endpoint.to_string();
             let orgs = bundle.orderer().into_iter().flat_map(|orderer| orderer.orgs.values());
             let orgs = orgs.filter(|org| owner.is_none_or(|owner| org.org.msp_id == *owner));
@@ -172,5 +172,23 @@ mod tests {
         let roots = vec![root(&rival), root(&network.orderer_org)];
         let expected = ServerEndpoint { address: address.to_string(), roots };
         assert_eq!(ServerEndpoint::orderers(&bundle(&profile)), [expected]);
+    }
+
+    #[test]
+    fn on_bft_an_organization_neither_vouches_for_anothers_consenter_nor_buries_it() {
+        let network = Network::new(1, 1);
+        let address = network.orderers[0].endpoint.clone();
+        let rival = Org::new("AnotherMSP");
+        let mut listed =
+            Vec::from_iter((1..64).map(|port| weft_config::Endpoint::new("localhost", port)));
+        listed.push(address.clone());
+        let mut profile = network.bft_profile("supply");
+        profile.orderer.orgs.push(OrgProfile::ordering(&rival.msp_id, rival.msp_config(), listed));
+        let config = bundle(&profile);
+        assert_eq!(config.orderer_owners(&address), [&network.orderer_org.msp_id]);
+        let orderers = ServerEndpoint::orderers(&config);
+        let roots = vec![network.orderer_org.tls_ca.certificate().der().to_vec().into()];
+        assert_eq!(orderers.len(), 3);
+        assert_eq!(orderers[2], ServerEndpoint { address: address.to_string(), roots });
     }
 }

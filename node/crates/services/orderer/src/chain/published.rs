@@ -140,17 +140,18 @@ impl Published {
     /// Adds the TLS CAs of all organizations to the roots of listeners and connectors.
     fn publish_roots(&self) {
         let mut roots = Vec::new();
-        for pem in self.bundle.load().tls_root_certs() {
-            match weft_rpc::tls::certificates_from_pem(&pem, "the channel's configuration") {
-                Ok(certificates) => roots.extend(certificates),
+        let bundle = self.bundle();
+        for (owner, pem) in bundle.tls_cas() {
+            match weft_rpc::tls::certificates_from_pem(pem, "the channel's configuration") {
+                Ok(cas) => roots.extend(cas.into_iter().map(|ca| (owner.clone(), ca))),
                 Err(error) => warn!(channel = %self.id, %error, "skipped a TLS CA"),
             }
         }
         let source = root_source(&self.id);
         for set in [self.context.tls.server_roots(), self.context.tls.client_roots(), &self.members]
         {
-            set.set_revoked(&source, self.bundle.load().tls_revocation_lists());
-            for refused in set.set(&source, roots.clone()) {
+            set.set_revoked(&source, bundle.tls_revocation_lists());
+            for refused in set.set_owned(&source, roots.clone()) {
                 debug!(channel = %self.id, reason = refused.reason, "skipped a TLS CA");
             }
         }

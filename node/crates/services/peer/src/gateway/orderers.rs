@@ -55,13 +55,13 @@ pub(super) struct Orderers {
 
 impl Orderers {
     fn new(bundle: &Bundle, first: usize) -> Self {
+        let all = bundle.dialled_endpoints();
         let owner = |address: &str| {
-            let all = bundle.orderer_endpoints();
-            let found = all.into_iter().find(|(_, endpoint)| endpoint.to_string() == address);
-            found.and_then(|(owner, _)| owner).map(ToString::to_string).unwrap_or_default()
+            let found = all.iter().find(|(_, endpoint)| endpoint.to_string() == address);
+            found.and_then(|(owner, _)| *owner).map(ToString::to_string).unwrap_or_default()
         };
         let endpoints = ServerEndpoint::orderers(bundle);
-        let (votes, quorum) = votes(bundle, &endpoints);
+        let (votes, quorum) = votes(bundle, &endpoints, owner);
         let list: Vec<_> = std::iter::zip(endpoints, votes)
             .map(|(endpoint, votes)| Orderer {
                 msp_id: owner(&endpoint.address),
@@ -109,22 +109,42 @@ impl Orderers {
 
 /// The votes of each orderer, and those of a quorum. Only consenters accept a transaction: a newcomer's
 /// orderer is listed before it is one. Where consenters have other addresses for clients than for each
-/// other, every orderer may be one.
-fn votes(bundle: &Bundle, endpoints: &[ServerEndpoint]) -> (Vec<u64>, u64) {
+/// other, every orderer may be one. That takes more than a faulty minority, which could list addresses to
+/// get their votes.
+fn votes(
+    bundle: &Bundle,
+    endpoints: &[ServerEndpoint],
+    owner: impl Fn(&str) -> String,
+) -> (Vec<u64>, u64) {
     let Some(config) = bundle.orderer() else { return (vec![1; endpoints.len()], 1) };
     let stake = config.consensus.stake();
     let by_address = || {
         let mut votes = vec![0; endpoints.len()];
+        let mut unlisted = Vec::new();
         for consenter in &config.consenters {
             let address = consenter.endpoint.to_string();
-            let at = endpoints.iter().position(|endpoint| endpoint.address == address)?;
-            *votes.get_mut(at)? += match stake {
+            let weight = match stake {
                 Some(stake) => *stake.stakes.get(&consenter.id)?,
                 None => 1,
             };
+            match endpoints.iter().position(|endpoint| endpoint.address == address) {
+                Some(at) => *votes.get_mut(at)? += weight,
+                None => unlisted.push((&consenter.msp_id, weight)),
+            }
         }
         let by_number = bft_quorum(config.consenters.len()) as u64;
-        Some((votes, stake.map_or(by_number, StakeConfig::quorum)))
+        let quorum = stake.map_or(by_number, StakeConfig::quorum);
+        if !unlisted.is_empty() && votes.iter().sum::<u64>() < quorum {
+            return None;
+        }
+        for (msp_id, weight) in unlisted {
+            let mut all = std::iter::zip(endpoints, &mut votes);
+            let spare = all.find(|(at, vote)| **vote == 0 && owner(&at.address) == msp_id.as_str());
+            if let Some((_, vote)) = spare {
+                *vote = weight;
+            }
+        }
+        Some((votes, quorum))
     };
     let voters = endpoints.len().min(config.consenters.len());
     by_address().unwrap_or_else(|| (vec![1; endpoints.len()], bft_quorum(voters) as u64))
@@ -212,5 +232,20 @@ mod tests {
         assert_eq!(votes(&profile), (vec![1, 0, 0], 1));
         profile.orderer.consenters[0].endpoint = Endpoint::new("localhost", 7055);
         assert_eq!(votes(&profile), (vec![1, 1, 1], 1));
+    }
+
+    #[test]
+    fn an_organization_gets_no_votes_by_listing_other_addresses() {
+        let network = Network::new(1, 3);
+        let rival = weft_testkit::Org::new("AnotherMSP");
+        let listed = Vec::from_iter((1..=64).map(|port| Endpoint::new("localhost", port)));
+        let listing =
+            weft_config::genesis::OrgProfile::ordering(&rival.msp_id, rival.msp_config(), listed);
+        let mut profile = network.bft_profile("supply");
+        profile.orderer.orgs.push(listing);
+        profile.orderer.consenters.push(weft_testkit::OrdererNode::new(&rival, 3).bft_consenter(4));
+        let orderers = Orderers::new(&bundle(&profile), 0);
+        let votes = Vec::from_iter(orderers.list.iter().map(|orderer| orderer.votes));
+        assert_eq!((votes, orderers.quorum), (vec![1, 0, 0, 1, 1, 1], 3));
     }
 }
