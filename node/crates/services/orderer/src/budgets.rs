@@ -51,7 +51,11 @@ pub struct Submitter {
 }
 
 /// An envelope's share of the queues.
-pub type Room = Share<Submitter>;
+pub struct Room {
+    /// The organization of its signer.
+    pub(crate) signer: Holder,
+    pub(crate) _share: Share<Submitter>,
+}
 
 /// An envelope's request for [`Room`].
 pub struct Claim {
@@ -64,7 +68,12 @@ impl Claim {
     /// The room, if it is free.
     #[must_use]
     pub fn now(&self) -> Option<Room> {
-        self.budget.try_take(&self.submitter, self.budget.fitted(self.bytes)).ok()
+        let share = self.budget.try_take(&self.submitter, self.budget.fitted(self.bytes));
+        share.ok().map(|share| self.room(share))
+    }
+
+    fn room(&self, share: Share<Submitter>) -> Room {
+        Room { signer: self.submitter.signer.clone(), _share: share }
     }
 
     /// Waits for the room, but not for long. After a wait in vain, the submitter's envelopes do not
@@ -77,7 +86,7 @@ impl Claim {
         if room.is_none() {
             self.budget.mark_stalled(&self.submitter);
         }
-        room
+        room.map(|share| self.room(share))
     }
 }
 

@@ -1,10 +1,12 @@
-//! Limits the rate of clients' envelopes, in equal shares for those who send. It reads no clock.
+//! Limits the rate of clients' envelopes, in equal shares for the organizations that send, and within
+//! each for its identities: an organization makes as many as it likes. It reads no clock.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use weft_rpc::budget::Holder;
 
 /// A sender may use this much of its share at once.
 const BURST: Duration = Duration::from_secs(1);
@@ -22,7 +24,7 @@ pub(crate) struct Throttle {
 #[derive(Debug, Default)]
 struct Senders {
     /// The time up to which each has used its share.
-    used_until: HashMap<Bytes, Instant>,
+    used_until: HashMap<Holder, HashMap<Bytes, Instant>>,
     swept: Option<Instant>,
 }
 
@@ -38,15 +40,21 @@ impl Throttle {
         }
         let mut senders = self.senders.lock();
         if senders.swept.is_none_or(|swept| now >= swept + BURST) {
-            senders.used_until.retain(|_, until| *until + IDLE > now);
+            senders.used_until.retain(|_, identities| {
+                identities.retain(|_, until| *until + IDLE > now);
+                !identities.is_empty()
+            });
             senders.swept = Some(now);
         }
-        let earlier = senders.used_until.remove_entry(sender);
+        let organization = Holder::signer(sender);
+        let mut identities = senders.used_until.remove(&organization).unwrap_or_default();
+        let earlier = identities.remove_entry(sender);
         // A copy, because the sender's bytes would keep its whole envelope.
         let (sender, until) = earlier.unwrap_or_else(|| (Bytes::copy_from_slice(sender), now));
-        let shares = senders.used_until.len() as u64 + 1;
+        let shares = (senders.used_until.len() as u64 + 1) * (identities.len() as u64 + 1);
         let until = until.max(now) + Duration::from_secs(shares) / self.rate;
-        senders.used_until.insert(sender, until);
+        identities.insert(sender, until);
+        senders.used_until.insert(organization, identities);
         until.saturating_duration_since(now + BURST)
     }
 }
@@ -67,5 +75,20 @@ mod tests {
         assert_eq!(last_of(50, b"b", start), Some(Duration::from_secs(1)));
         assert_eq!(last_of(100, b"b", start + 2 * IDLE), Some(Duration::ZERO));
         assert_eq!(Throttle::new(0).delay(b"a", start), Duration::ZERO);
+    }
+
+    #[test]
+    fn many_identities_take_nothing_from_another_organization() {
+        use prost::Message as _;
+
+        let throttle = Throttle::new(100);
+        let now = Instant::now();
+        let delay = |mspid: &str, number: u32| {
+            let id_bytes = number.to_string().into();
+            let sender = weft_protos::msp::SerializedIdentity { mspid: mspid.to_owned(), id_bytes };
+            throttle.delay(&sender.encode_to_vec(), now)
+        };
+        assert!((0..1000).map(|number| delay("FloodMSP", number)).max() > Some(BURST));
+        assert!((0..50).all(|_| delay("OtherMSP", 0).is_zero()));
     }
 }

@@ -32,6 +32,7 @@ pub mod evidence;
 pub mod join;
 pub mod msgprocessor;
 pub mod outcome;
+mod oversized;
 pub mod proposal;
 pub mod protocol;
 pub mod pull;

@@ -18,7 +18,7 @@ use weft_config::update::{self, UpdateError};
 use weft_config::{Bundle, ConsensusState, OrdererConfig};
 use weft_msp::policy::{PolicyError, SignedData};
 use weft_msp::{DeserializeError, MAX_SERIALIZED_IDENTITY, Msp, Rules, ValidAt};
-use weft_protos::common::{ConfigEnvelope, Envelope, HeaderType, Status};
+use weft_protos::common::{ConfigEnvelope, ConfigUpdate, Envelope, HeaderType, Status};
 use weft_protos::ext::{DecodeError, decode};
 use weft_protos::smartbft;
 use weft_settings::Recovery;
@@ -28,6 +28,7 @@ use weft_types::{
     Timestamp,
 };
 
+use crate::oversized::{self, MAX_MSP_ENTRIES};
 use crate::protocol::{self, ProtocolError};
 
 /// Path of the policy of writers in maintenance.
@@ -161,6 +162,12 @@ pub enum Rejection {
     /// The update goes beyond what one company may change.
     #[error(transparent)]
     Record(Breach),
+    /// An MSP of a consortium is too long to be read.
+    #[error("an MSP has {found} certificates, units and lists; the limit is {MAX_MSP_ENTRIES}")]
+    OversizedMsp {
+        /// Their number.
+        found: usize,
+    },
     /// This version does not run the consensus type of the new configuration.
     #[error("{0}")]
     Protocol(#[source] ProtocolError),
@@ -343,9 +350,13 @@ impl<'a> Processor<'a> {
         signer: &dyn Signer,
         nonce: Nonce,
     ) -> Result<Configured, Rejection> {
+        let sent = envelope.to_envelope();
+        let signed = update::update_of(&sent).ok();
+        let written = signed.and_then(|it| ConfigUpdate::decode(it.config_update).ok()?.write_set);
+        oversized::check(self.bundle, written.as_ref())?;
         let proposed = self
             .bundle
-            .propose(&envelope.to_envelope(), self.at)
+            .propose(&sent, self.at)
             .map_err(|error| Rejection::Update(Box::new(error)))?;
         let (id, now) = (self.bundle.channel_id(), self.now);
         let config = update::config_envelope(id, &proposed.envelope, signer, now, nonce)
@@ -390,13 +401,16 @@ impl<'a> Processor<'a> {
         self.filter(envelope)?;
         let config: ConfigEnvelope =
             decode("config envelope", envelope.payload.data.clone()).map_err(Rejection::Config)?;
+        // Fabric's consenters would vote for the block all the same.
+        let keeps_records = self.orderer()?.has_own_view_changes();
+        let root = config.config.as_ref().and_then(|config| config.channel_group.as_ref());
+        oversized::check(self.bundle, root.filter(|_| keeps_records))?;
         let next = self
             .bundle
             .validate_next(&config, self.at)
             .map_err(|error| Rejection::Update(Box::new(error)))?;
         self.check_consenters(&next)?;
-        // Fabric's consenters would vote for the block all the same.
-        if self.orderer()?.has_own_view_changes() {
+        if keeps_records {
             self.check_record(&config, &next)?;
         }
         Ok(next)

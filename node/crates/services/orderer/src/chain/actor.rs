@@ -215,7 +215,7 @@ impl Actor {
     }
 
     fn give_submit(&mut self, queued: Queued) -> Result<(), ChainError> {
-        let Queued { envelope, config, sequence, reply } = queued;
+        let Queued { envelope, config, sequence, reply, .. } = queued;
         let reply = reply.map(|waiter| self.waiters.add(waiter));
         let submit = Submit { envelope, config, sequence, reply };
         self.give(Input::Submit(submit))

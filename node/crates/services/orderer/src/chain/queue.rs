@@ -1,16 +1,14 @@
 //! The queues between the orderer and a channel's actor.
 
-use std::sync::Arc;
-
 use bytes::Bytes;
 use prost::Message as _;
-use tokio::sync::{Semaphore, mpsc, oneshot};
-use weft_base::shares::{Share, Shares};
+use tokio::sync::{mpsc, oneshot};
+use weft_base::shares::{FACTOR, Share, Shares};
 use weft_engine::NodeId;
 use weft_ordering::chain::Command;
 use weft_ordering::outcome::Outcome;
 use weft_protos::common::{Envelope, Status};
-use weft_rpc::budget::counted;
+use weft_rpc::budget::{Holder, counted};
 use weft_settings::OrdererLimits;
 use weft_types::ChannelId;
 
@@ -27,8 +25,6 @@ const MESSAGE_SIZE: (usize, usize) = (16 << 10, 32 << 20);
 const CONTROLS: usize = 64;
 /// The refusal of an envelope that finds no room.
 pub const NO_ROOM: &str = "too many bytes wait to be ordered";
-/// Bytes per permit of the queue's budget.
-const SHARE: usize = 1024;
 
 /// An envelope for the actor.
 pub(super) struct Queued {
@@ -40,6 +36,7 @@ pub(super) struct Queued {
     pub sequence: u64,
     /// The receiver of the outcome, for config envelopes.
     pub reply: Option<oneshot::Sender<Outcome>>,
+    _place: Share<Holder>,
 }
 
 /// A large message's share of the budget of all channels.
@@ -70,7 +67,9 @@ pub(super) struct Inbox {
 /// The sending ends of the queues.
 pub(super) struct Queue {
     submits: mpsc::Sender<Queued>,
-    budget: Arc<Semaphore>,
+    /// The number and the bytes of envelopes by organization, so that a flood shuts out no revocation.
+    places: Shares<Holder>,
+    bytes: Shares<Holder>,
     messages: mpsc::Sender<Received>,
     message_shares: Shares<NodeId>,
     reports: mpsc::Sender<u64>,
@@ -81,13 +80,17 @@ pub(super) struct Queue {
 impl Queue {
     /// The queues of a channel, and the sender of nodes that the links cannot reach.
     pub fn new(limits: &OrdererLimits) -> (Self, Inbox, mpsc::Sender<NodeId>) {
-        let (submits, submits_out) = mpsc::channel(limits.queue_length.max(1));
+        // One organization alone gets the whole of each limit.
+        let pool =
+            |limit: usize| Shares::<Holder>::new(limit.saturating_add(limit.div_ceil(FACTOR)));
+        let places = pool(limits.queue_length.max(1));
+        let bytes = pool(limits.queue_bytes);
+        let (submits, submits_out) = mpsc::channel(places.total());
         let (messages, messages_out) = mpsc::channel(MESSAGE_BYTES / MESSAGE_SIZE.0);
         let (stops, stops_out) = mpsc::channel(CONTROLS);
         let (commands, commands_out) = mpsc::channel(1);
         let (reports, reports_out) = mpsc::channel(CONTROLS);
         let (unreachable, unreachable_out) = mpsc::channel(CONTROLS);
-        let permits = (limits.queue_bytes / SHARE).clamp(1, Semaphore::MAX_PERMITS);
         let inbox = Inbox {
             submits: submits_out,
             messages: messages_out,
@@ -96,10 +99,9 @@ impl Queue {
             commands: commands_out,
             stops: stops_out,
         };
-        let (budget, message_shares) =
-            (Arc::new(Semaphore::new(permits)), Shares::new(MESSAGE_BYTES));
+        let message_shares = Shares::new(MESSAGE_BYTES);
         (
-            Self { submits, budget, messages, message_shares, reports, commands, stops },
+            Self { submits, places, bytes, messages, message_shares, reports, commands, stops },
             inbox,
             unreachable,
         )
@@ -146,18 +148,19 @@ impl Queue {
         waits: bool,
     ) -> Pending<Outcome> {
         let envelope: Bytes = envelope.encode_to_vec().into();
-        let permits = u32::try_from(envelope.len() / SHARE + 1).unwrap_or(u32::MAX);
-        let Ok(share) = self.budget.clone().try_acquire_many_owned(permits) else {
+        let Ok(share) = self.bytes.try_take(&room.signer, envelope.len()) else {
             return Pending::Ready(unavailable(NO_ROOM));
         };
+        let is_full = || Pending::Ready(unavailable("too many envelopes wait to be ordered"));
+        let Ok(place) = self.places.try_take(&room.signer, 1) else { return is_full() };
         let (reply, replied) = match config && waits {
             true => Some(oneshot::channel()).unzip(),
             false => (None, None),
         };
         let envelope = counted(envelope, (share, room));
-        let queued = Queued { envelope, config, sequence, reply };
+        let queued = Queued { envelope, config, sequence, reply, _place: place };
         if self.submits.try_send(queued).is_err() {
-            return Pending::Ready(unavailable("too many envelopes wait to be ordered"));
+            return is_full();
         }
         match replied {
             None => Pending::Ready((Status::Success, String::new())),
@@ -183,12 +186,17 @@ mod tests {
     }
 
     fn room() -> Room {
+        room_of("Org1MSP")
+    }
+
+    fn room_of(msp_id: &str) -> Room {
+        let signer = Holder::Organization(msp_id.into());
         let submitter = Submitter {
             channel: ChannelId::new("supply").unwrap(),
-            signer: weft_rpc::budget::Holder::signer(&[]),
+            signer: signer.clone(),
             is_forwarded: false,
         };
-        Shares::new(100).try_take(&submitter, 1).unwrap()
+        Room { signer, _share: Shares::new(100).try_take(&submitter, 1).unwrap() }
     }
 
     async fn status(outcome: Pending<Outcome>) -> Status {
@@ -219,6 +227,18 @@ mod tests {
             status(queue.submit(&envelope(10), room(), false, 1, true)).await,
             Status::Success
         );
+    }
+
+    #[tokio::test]
+    async fn an_organization_that_floods_the_queue_shuts_out_no_other() {
+        let limits = OrdererLimits { queue_length: 20, queue_bytes: 20_000, ..Default::default() };
+        for size in [10, 2000] {
+            let (queue, _inbox, _) = Queue::new(&limits);
+            let send =
+                |msp_id| status(queue.submit(&envelope(size), room_of(msp_id), false, 1, true));
+            while send("FloodMSP").await == Status::Success {}
+            assert_eq!(send("OtherMSP").await, Status::Success, "{size} bytes");
+        }
     }
 
     #[test]
