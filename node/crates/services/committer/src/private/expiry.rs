@@ -29,7 +29,7 @@ const RETENTION: Duration = Duration::from_secs(SUBMIT_WINDOW.as_secs() + 24 * H
 /// Time between two searches for old records, each of which reads them all.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(HOUR_SECONDS);
 /// Records that are read at once. They can be large.
-const CHUNK: usize = 16;
+pub(super) const CHUNK: usize = 16;
 
 /// Drops old records from time to time, for the thread that writes a channel's blocks.
 #[derive(Debug, Default)]
@@ -77,7 +77,7 @@ impl Sweeper {
 }
 
 /// All keys, except for [kept](super::kept) records, which wait for a block and can be millions.
-fn pending_ranges() -> [KeyRange; 2] {
+pub(super) fn pending_ranges() -> [KeyRange; 2] {
     let before = KeyRange::new(Bytes::new(), KEPT.to_vec());
     [before, KeyRange { start: KeyRange::prefix(KEPT.to_vec()).end, end: None }]
 }

@@ -75,7 +75,7 @@ pub fn keep(ledger: &Ledger, tx_id: &str, values: &TxPvtReadWriteSet) -> Result<
 
 /// Keeps private writes that a peer of the organization `sender` sent, until their transaction is
 /// committed. Each organization has a limit of its own, so that none can displace another's writes.
-/// Calls must not overlap. The caller syncs the store before it acknowledges the writes.
+/// One sender's calls must not overlap. The caller syncs the store before it acknowledges the writes.
 ///
 /// # Errors
 /// Fails when the store cannot be read or write.
@@ -198,10 +198,8 @@ pub(crate) struct Record {
 }
 
 impl Record {
-    /// The sending organization; empty for this peer's own, and for records of earlier versions.
     fn sender(&self) -> &str {
-        let rest = after_height(&self.key).and_then(|rest| rest.get(DIGEST..));
-        rest.and_then(|sender| std::str::from_utf8(sender).ok()).unwrap_or_default()
+        sender_of(&self.key)
     }
 
     /// The writes of a collection.
@@ -239,6 +237,12 @@ fn parts<'a>(
 /// Begins the keys of a block's kept records.
 pub(super) fn kept_prefix(block: BlockNumber) -> Vec<u8> {
     [&KEPT[..], &block.to_be_bytes()].concat()
+}
+
+/// The sending organization; empty for this peer's own, and for records of earlier versions.
+pub(super) fn sender_of(key: &[u8]) -> &str {
+    let rest = after_height(key).and_then(|rest| rest.get(DIGEST..));
+    rest.and_then(|sender| std::str::from_utf8(sender).ok()).unwrap_or_default()
 }
 
 fn after_id(key: &[u8]) -> Option<&[u8]> {

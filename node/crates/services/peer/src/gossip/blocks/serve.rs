@@ -92,7 +92,7 @@ impl Gossip {
         let Some(channel) = self.readable(remote, &message.channel) else {
             return Some(message::blocks_response(message.nonce, message.channel, Vec::new()));
         };
-        let _turn = self.0.limits.answering.acquire().await.ok()?;
+        let _turn = self.0.limits.turn(&remote.org).await?;
         let mut blocks = Vec::new();
         let mut bytes = 0;
         for number in (range.start_seq_num..=range.end_seq_num).take(ANSWER_BLOCKS) {

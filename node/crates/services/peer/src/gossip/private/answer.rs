@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Instant;
 
 use bytes::Bytes;
 use prost::Message as _;
@@ -64,6 +65,8 @@ enum PushRefusal {
     Committed,
     #[error("the sender's organization gave too many different writes of one transaction")]
     TooMany,
+    #[error("too many values of the sender's organization wait for their transactions")]
+    Backlog,
     #[error("the ledger cannot be read")]
     Ledger(#[source] BlockStoreError),
     #[error("the transient store failed")]
@@ -131,7 +134,7 @@ impl Gossip {
         remote: &Remote,
         work: impl FnOnce(&Self, &Remote) -> T + Send + 'static,
     ) -> Option<T> {
-        let _permit = self.0.limits.answering.acquire().await.ok()?;
+        let _permit = self.0.limits.turn(&remote.org).await?;
         let (gossip, remote) = (self.clone(), remote.clone());
         tokio::task::spawn_blocking(move || work(&gossip, &remote)).await.ok()
     }
@@ -194,24 +197,31 @@ impl Gossip {
             return Err(PushRefusal::NotMember);
         }
         let of = TxCollection { tx_id: &tx_id, namespace: &chaincode, collection: &name };
-        self.keep(channel.ledger(), of, writes, &remote.org)?;
+        self.keep(&channel, of, writes, &remote.org)?;
         Ok(channel)
     }
 
     fn keep(
         &self,
-        ledger: &Ledger,
+        channel: &Channel,
         of: TxCollection<'_>,
         writes: Bytes,
         sender: &MspId,
     ) -> Result<(), PushRefusal> {
-        let _keeping = self.0.limits.keeping.lock();
+        let ledger: &Ledger = channel.ledger();
+        let limits = self.0.limits.of(sender);
+        let mut backlogs = limits.backlogs.lock();
         let TxCollection { tx_id, namespace, collection } = of;
         if let Some(at) = ledger.blocks().transaction(tx_id).map_err(PushRefusal::Ledger)? {
             let stored = ledger.private_writes(namespace, collection, at.block, at.index);
             let stored = stored.map_err(PushRefusal::Store)?;
             // They were pulled before the push arrived.
             return if stored == Some(writes) { Ok(()) } else { Err(PushRefusal::Committed) };
+        }
+        let backlog = backlogs.entry(channel.id().clone()).or_default();
+        let has_room = backlog.admits(ledger, sender, writes.len(), Instant::now());
+        if !has_room.map_err(PushRefusal::Store)? {
+            return Err(PushRefusal::Backlog);
         }
         match transient::keep_pushed(ledger, of, &writes, sender).map_err(PushRefusal::Store)? {
             Kept::Kept | Kept::Known => Ok(()),
