@@ -1,18 +1,18 @@
 //! What a hostile company can try with its own keys, at the bounds of its record and beyond.
 
+mod own;
+
 use std::time::Duration;
 
-use weft_config::company::{OWNER_POLICY, bounds};
 use weft_config::edit::{self, EditError};
 use weft_config::genesis::PolicyRule;
-use weft_config::{AnchorPeer, Bundle, Endpoint};
+use weft_config::{Bundle, Endpoint};
 use weft_model::channel_config::{self, Edit, seats, shared, succession};
 use weft_msp::PrincipalRole;
 use weft_protos::common::Config;
-use weft_protos::msp::FabricMspConfig;
 use weft_sim::Rng;
-use weft_testkit::Org;
 
+use self::own::{Field, MAX_ADDRESSES, OwnChange, Parties, Size};
 use crate::company::Papers;
 use crate::consortium::pick;
 
@@ -43,105 +43,33 @@ pub(crate) fn draw(
             (format!("proposes {name}"), config.map(Misdeed::Propose))
         }
         _ => {
-            let mut config = bundle.config().clone();
-            let (name, edited) = own_change(rng, bundle, &mut config, own, victim);
-            (format!("sends {name}"), edited.ok().map(|()| Misdeed::Send(config)))
+            let (change, config) = own_change(rng, bundle, own, victim);
+            (format!("sends {change:?}"), config.map(Misdeed::Send))
         }
     }
-}
-
-/// None, one, the bound, or more.
-fn around(rng: &mut Rng, bound: usize) -> usize {
-    pick(rng, &[0, 1, bound - 1, bound, bound + 1, 7 * bound])
 }
 
 fn own_change(
     rng: &mut Rng,
     bundle: &Bundle,
-    config: &mut Config,
     own: &Papers,
     victim: &Papers,
-) -> (String, Result<(), EditError>) {
-    let (org, section) = pick(rng, &[(&own.member, "Application"), (&own.ordering, "Orderer")]);
-    let id = &org.msp_id;
-    let group = format!("/Channel/{section}/{id}");
-    let count = around(rng, bounds::MAX_ENTRIES);
-    let theirs = victim.manifest.orderers[0].endpoint.clone();
-    let host = pick(rng, &[theirs.host.as_str(), "nowhere.invalid"]).to_owned();
-    let ports = (0..count).map(|offset| theirs.port + offset as u16);
-    match rng.range(0, 7) {
-        0 => {
-            let peers = ports.map(|port| AnchorPeer { host: host.clone(), port: port.into() });
-            let set =
-                edit::set_anchor_peers(config, own.member.msp_id.as_str(), &Vec::from_iter(peers));
-            (format!("{count} anchor peers at {host}"), set)
-        }
-        1 => {
-            let endpoints = Vec::from_iter(ports.map(|port| Endpoint::new(host.clone(), port)));
-            let set = edit::set_endpoints(config, own.ordering.msp_id.as_str(), &endpoints);
-            (format!("{count} orderers at {host}"), set)
-        }
-        2 => {
-            let name = pick(rng, &["Readers", "Admins", "BlockValidation", OWNER_POLICY, "Other"]);
-            let rule = seats::tally(&victim.member.msp_id, PrincipalRole::Admin, count.min(1));
-            (format!("the policy {group}/{name}"), edit::set_policy(config, &group, name, &rule))
-        }
-        3 => {
-            let name = pick(rng, &["Writers", "Admins", "Endorsement", OWNER_POLICY]);
-            (format!("no policy {group}/{name}"), edit::remove_policy(config, &group, name))
-        }
-        _ => {
-            let (name, msp) = msp(rng, bundle, org, &victim.ordering);
-            (format!("{name} in {id}"), edit::set_msp(config, id, &msp).map(drop))
-        }
-    }
-}
-
-fn msp(rng: &mut Rng, bundle: &Bundle, own: &Org, victim: &Org) -> (String, FabricMspConfig) {
-    let mut msp = own.msp_config();
-    let count = around(rng, bounds::MAX_CERTIFICATES);
-    let namesakes = (0..count).map(|_| weft_testkit::org::authority(victim.msp_id.as_str()));
-    let namesakes = namesakes.map(|ca| ca.certificate().pem().into());
-    let name = match rng.range(0, 12) {
-        0..=2 => {
-            msp.tls_root_certs.extend(namesakes);
-            format!("{count} more TLS CAs")
-        }
-        3 | 4 => {
-            msp.root_certs.extend(namesakes);
-            format!("{count} more CAs")
-        }
-        5 | 6 => {
-            msp.tls_root_certs.extend(victim.msp_config().tls_root_certs);
-            msp.root_certs.extend(victim.msp_config().root_certs);
-            "the victim's CAs".to_owned()
-        }
-        7 => {
-            msp = Org::new(own.msp_id.as_str()).msp_config();
-            "other CAs".to_owned()
-        }
-        8 => {
-            let mut own = own.clone();
-            own.revoke(&[own.orderer.certificate().clone()]);
-            msp = own.msp_config();
-            let share = bounds::share(bundle);
-            let bytes = pick(rng, &[share - bounds::MAX_DEFINITION_BYTES, share, 4 * share]);
-            msp.revocation_list[0] =
-                [&msp.revocation_list[0][..], &vec![b'\n'; bytes]].concat().into();
-            format!("a revocation list of {bytes} bytes")
-        }
-        9 => {
-            msp.tls_root_certs.clear();
-            "no TLS CA".to_owned()
-        }
-        10 => {
-            msp.fabric_node_ous = None;
-            msp.admins = vec![own.admin.certificate().pem().into(); count];
-            format!("{count} administrators and no roles")
-        }
-        _ => "its first MSP".to_owned(),
+) -> (OwnChange, Option<Config>) {
+    let change = OwnChange {
+        field: pick(rng, &[Field::BOUNDED, Field::OTHERS].concat()),
+        size: pick(rng, &Size::ALL),
+        is_ordering: pick(rng, &[false, true]),
     };
-    (name, msp)
+    let theirs = &victim.manifest.orderers[0].endpoint;
+    let host = pick(rng, &[theirs.host.as_str(), "nowhere.invalid"]);
+    let ports = (theirs.port..).take(MAX_ADDRESSES);
+    let addresses = Vec::from_iter(ports.map(|port| Endpoint::new(host, port)));
+    let parties = Parties {
+        own: [&own.member, &own.ordering],
+        victim: [&victim.member, &victim.ordering],
+        addresses: &addresses,
+    };
+    (change, change.apply(bundle, &parties))
 }
 
 fn proposal(

@@ -86,10 +86,14 @@ impl Company {
     }
 
     pub fn user(&self, name: &str) -> Arc<SigningIdentity> {
-        let files = UserEntry::of(&self.network.layout().user(self.name, name));
+        self.user_of(self.name, &self.msp_id(), name)
+    }
+
+    pub fn user_of(&self, organization: &str, msp_id: &str, name: &str) -> Arc<SigningIdentity> {
+        let files = UserEntry::of(&self.network.layout().user(organization, name));
         let certificate = Certificate::from_pem(&fs::read_to_string(files.cert).unwrap()).unwrap();
         let key = PrivateKey::from_pkcs8_pem(&fs::read_to_string(files.key).unwrap()).unwrap();
-        let msp_id = MspId::new(&self.msp_id()).unwrap();
+        let msp_id = MspId::new(msp_id).unwrap();
         Arc::new(SigningIdentity::new(msp_id, certificate, key).unwrap())
     }
 

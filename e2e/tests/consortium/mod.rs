@@ -4,6 +4,7 @@
 mod chapters;
 mod company;
 mod handover;
+mod hostile;
 mod manual;
 mod restarts;
 mod story;
