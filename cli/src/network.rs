@@ -399,7 +399,7 @@ pub(super) fn validate_local(
     output: Output,
 ) -> Result<(), CommandError> {
     let files = args.manifest.files()?;
-    let LocalManifest { network, manifest, others } = local::read_manifest(&files)?;
+    let LocalManifest { network, manifest, others } = local::read_manifest_for(&files, dir)?;
     local::check_links(&manifest, &files)?;
     for note in local::check_directories(&network, &files, dir)? {
         eprintln!("{note}");

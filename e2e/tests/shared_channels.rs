@@ -37,7 +37,7 @@ const NEWCOMER: &str = "
 
 /// Its two orderers are a quorum without the newcomer's.
 const SHARING_FOUNDER: &str = "
-{apiVersion: weft.dev/v1alpha1, kind: LedgerNetwork, metadata: {name: net}, spec: {ordering: {replicas: 2, shared: true}}}
+{apiVersion: weft.dev/v1alpha1, kind: LedgerNetwork, metadata: {name: net}, spec: {ordering: {consensus: Raft, replicas: 2, shared: true}}}
 ---
 {apiVersion: weft.dev/v1alpha1, kind: Organization, metadata: {name: org1}, spec: {networkRef: net, mspId: Org1MSP, users: [{name: eve}]}}
 ---
@@ -165,6 +165,9 @@ async fn the_supervisors_finish_what_weft_up_leaves_to_the_other_company() {
     assert_eq!(channel["members"], json!(["Org1MSP", "Org2MSP"]), "{channel}");
     assert_eq!(channel["proposals"][0]["awaited"], json!(["Org2MSP"]), "{channel}");
     assert_ne!(channel["behind"], json!([]));
+    assert!(notes.contains("`weft member patch --channel supply`"), "{notes}");
+    let patch = founder.run("member patch --channel supply").0;
+    assert!(patch.ends_with("Channel supply: add org2 to spec.organizations\n"), "{patch}");
 
     newcomer.upgrade();
     eventually("the new version takes over", || async {

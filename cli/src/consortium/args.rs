@@ -33,6 +33,8 @@ pub enum MemberCommand {
     },
     /// List the members with their orderers and fingerprints, and say whose failure the channel survives.
     List(ChannelArg),
+    /// Print what to change in a manifest that is behind the channel.
+    Patch(ChannelArg),
     /// Propose that your company leaves, with its orderers.
     Leave(ChangeArgs),
     /// Propose to remove a member, with its orderers.

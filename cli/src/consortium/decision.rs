@@ -170,7 +170,7 @@ impl Decision {
             patiently("waiting for the decision's effect", self.follow(view)).await?;
         let awaited = as_text(&status.awaited);
         let rejected = as_text(&status.rejected);
-        let waits_for = status.waits_for(&awaited.join(", "));
+        let waits_for = status.waits_for(|names| as_text(names).join(", "));
         let line = match state {
             State::Planned => "is not made".to_owned(),
             State::Applied => "is applied".to_owned(),

@@ -211,6 +211,12 @@ impl Draft {
             let is_own = text.contains(MARK) && text.contains(&invitation.location.genesis_hash);
             earlier = Some(text);
             is_own
+        })
+        .map_err(|error| {
+            let out = shell::argument(&args.out);
+            format!(
+                "{error}; to add this channel to that manifest's network, use `-f {out} --out NEW`"
+            )
         })?;
         let has_wishes = !args.file.is_empty() || args.name.is_some() || args.orderers.is_some();
         if let Some(text) = earlier.filter(|text| is_edited(text) || !has_wishes) {

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use weft_api::{DecisionSpec, OrganizationSpec};
 use weft_local::certificates::access::{ADMIN, load_actor};
+use weft_local::channels::overview::{REFUSED, shared_channels};
 use weft_local::directory::layout::{Layout, ORDERING};
 use weft_local::directory::records;
 use weft_local::directory::state::State;
@@ -76,6 +77,19 @@ impl Site for Machine {
             });
         }
         Ok(all)
+    }
+
+    async fn behind(&self, channel: &OwnChannel) -> Result<Vec<String>, CommandError> {
+        let layout = Layout::new(self.directory.clone());
+        let mut read = read_manifest(&[layout.manifest()])?;
+        read.network.channels.retain(|known| known.id == channel.id);
+        let Some(shared) = shared_channels(&layout, &read).await.pop() else {
+            return Ok(Vec::new());
+        };
+        let problem = if shared.refused { Some(REFUSED.to_owned()) } else { shared.problem };
+        let Some(problem) = problem else { return Ok(shared.behind) };
+        let text = format!("failed to compare the manifest with channel {}: {problem}", channel.id);
+        Err(local::explain_if_stopped(&self.directory, text).into())
     }
 
     async fn decide(

@@ -64,7 +64,7 @@ pub(crate) fn compose(
             .partition(|channel| name_of(channel) == invitation.channel.as_str());
     match other_channels.is_empty() {
         true => adopt_ordering(&mut network, &own, invitation, wishes.orderers),
-        false => check_same_ordering(&network, invitation, wishes.orderers)?,
+        false => keep_ordering(&mut network, invitation, wishes.orderers)?,
     }
     set(&mut network, "spec.ordering.shared", json!(true));
     let ordering_id = "spec.ordering.mspId";
@@ -199,15 +199,21 @@ fn adopt_ordering(
 }
 
 /// A network has one ordering service for all its channels, so joining must not change it.
-fn check_same_ordering(
-    network: &Value,
+fn keep_ordering(
+    network: &mut Value,
     invitation: &InvitationFile,
     orderers: Option<u32>,
 ) -> Result<(), CommandError> {
     let own: Option<OrderingSpec> = serde_json::from_value(get(network, "spec.ordering").clone())?;
-    let own = own.unwrap_or_default();
+    let mut own = own.unwrap_or_default();
+    let consensus = json!(invitation.terms.ordering)["consensus"].take();
+    // Only the running network knows its type then, and refuses a manifest with another.
+    if own.shared && own.consensus.is_none() {
+        own.consensus = serde_json::from_value(consensus.clone())?;
+    }
     let has_options = ConsensusOptions::of(&own).as_ref() == Some(&invitation.terms.ordering);
     if has_options && orderers.is_none_or(|count| count == own.replicas) {
+        set(network, "spec.ordering.consensus", consensus);
         return Ok(());
     }
     Err(format!(

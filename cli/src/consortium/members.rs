@@ -55,11 +55,32 @@ pub async fn member<S: Site>(
             let listing = Listing::of(&view.bundle, &view.channel);
             put(&output.structured(&listing)?.unwrap_or_else(|| listing.text()))
         }
+        MemberCommand::Patch(on) => patch(site, on.channel.as_deref(), output).await,
         MemberCommand::Leave(change) => remove(site, None, &change, output).await,
         MemberCommand::Remove { member, change } => {
             remove(site, Some(MspId::new(&member)?), &change, output).await
         }
     }
+}
+
+async fn patch(site: &impl Site, name: Option<&str>, output: Output) -> Result<(), CommandError> {
+    let present = site.present().await?;
+    if present.manifest.channels.is_empty() {
+        return Err(site.no_channel());
+    }
+    let channel = present.channel(name)?;
+    let behind = as_text(&site.behind(&channel).await?);
+    let whole = json!({"channel": channel.id.as_str(), "behind": behind});
+    if let Some(text) = output.structured(&whole)? {
+        return put(&text);
+    }
+    if behind.is_empty() {
+        eprintln!("the manifest is not behind channel {}", channel.id);
+        return Ok(());
+    }
+    put(&(behind.join("\n") + "\n"))?;
+    eprintln!("make these changes in your manifest, and apply it; they propose nothing");
+    Ok(())
 }
 
 async fn invite(

@@ -91,7 +91,7 @@ async fn list(view: &ChannelView, output: Output) -> Result<(), CommandError> {
     let mut table = Table::new(&["ID", "PROPOSED BY", "WAITS FOR", "CHANGE"]);
     for status in &all {
         let proposers = names(view, &status.proposers);
-        let awaited = status.waits_for(&names(view, &status.awaited));
+        let awaited = status.waits_for(|awaited| names(view, awaited));
         let awaited = match (status.awaited.as_slice(), status.rejected.as_slice()) {
             (_, []) => awaited,
             ([], rejected) => format!("rejected by {}", names(view, rejected)),
@@ -159,7 +159,7 @@ async fn show(view: &ChannelView, open: &Open, output: Output) -> Result<(), Com
     ] {
         text += &format!("{label}: {}\n", names(view, msp_ids));
     }
-    text += &format!("waits for: {}\n", status.waits_for(&names(view, &status.awaited)));
+    text += &format!("waits for: {}\n", status.waits_for(|awaited| names(view, awaited)));
     for warning in &description.warnings {
         text += &format!("! {warning}\n");
     }

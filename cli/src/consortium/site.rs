@@ -32,6 +32,12 @@ pub trait Site {
         channel: &OwnChannel,
     ) -> impl Future<Output = Result<Vec<OwnNode>, CommandError>>;
 
+    /// What to change in the manifest of a channel and its chaincodes, which lags behind the ledger.
+    fn behind(
+        &self,
+        channel: &OwnChannel,
+    ) -> impl Future<Output = Result<Vec<String>, CommandError>>;
+
     /// Adds a decision to the end of a Channel's.
     fn decide(
         &self,

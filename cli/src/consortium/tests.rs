@@ -249,6 +249,19 @@ fn a_company_that_cannot_join_learns_what_to_change() {
 }
 
 #[test]
+fn a_second_channel_joins_the_network_of_the_first() {
+    let founded = found();
+    let first = composed(&founded, "", Some("acme")).unwrap().text.replace("supply", "audit");
+    assert!(first.contains("consensus: BFT"), "{first}");
+    for own in [first.clone(), first.replace("consensus: BFT", "")] {
+        let (manifest, _) = network_of(&composed(&founded, &own, None).unwrap().text);
+        let channels: Vec<&str> = manifest.channels.iter().map(|one| one.name.as_str()).collect();
+        assert_eq!(channels, ["audit", "supply"]);
+        assert_eq!(manifest.networks, network_of(&first).0.networks);
+    }
+}
+
+#[test]
 fn a_newcomer_may_name_fabrics_file_of_collections() {
     let founded = found();
     let collections_of = |own: &str| {
@@ -288,7 +301,8 @@ async fn joining_again_gives_the_same_answer_and_keeps_what_a_person_wrote() {
     let manifest = directory.join("network.yaml");
     fs::write(&manifest, "# mine").unwrap();
     let error = join(directory, &["--name", "acme"]).await.unwrap_err().to_string();
-    assert!(error.ends_with("choose a name with --out"), "{error}");
+    assert!(error.contains("choose a name with --out"), "{error}");
+    assert!(error.ends_with("network.yaml --out NEW`"), "{error}");
     assert!(!directory.join("net").exists());
     fs::remove_file(&manifest).unwrap();
 

@@ -2,7 +2,7 @@
 
 use weft_api::ProposalStatus;
 use weft_converge::proposals::unheard_warning;
-use weft_local::channels::overview::{REFUSED, REFUSED_REMEDY, SharedChannel};
+use weft_local::channels::overview::{REFUSED, REFUSED_REMEDY, SharedChannel, behind_line};
 use weft_model::text::escaped;
 use weft_plan::consortium::exclusion::OUTDATED_KEYS;
 
@@ -26,11 +26,8 @@ pub(super) fn lines(channel: &SharedChannel) -> Vec<String> {
     let unheard = unheard_warning(&channel.unheard);
     let troubles = channel.problem.iter().chain(&unheard).chain(&channel.warnings);
     lines.extend(troubles.map(|trouble| format!("! channel {name}: {trouble}")));
-    if !channel.behind.is_empty() {
-        lines.push(format!("! channel {name}: the manifest is behind; change it:"));
-        let behind = channel.behind.iter().flat_map(|entry| entry.lines());
-        lines.extend(behind.map(|line| format!("    {line}")));
-    }
+    lines
+        .extend(behind_line(name, &channel.behind).map(|line| format!("! channel {name}: {line}")));
     lines.iter().map(|line| escaped(line)).collect()
 }
 
@@ -39,7 +36,7 @@ fn votes(proposal: &ProposalStatus, own: &[String]) -> String {
     for (label, members) in [
         ("signed by", proposal.signed.join(", ")),
         ("rejected by", proposal.rejected.join(", ")),
-        ("waits for", proposal.waits_for(&proposal.awaited.join(", "))),
+        ("waits for", proposal.waits_for(|names| names.join(", "))),
     ] {
         if !members.is_empty() {
             parts.push(format!("{label} {members}"));
@@ -70,7 +67,7 @@ mod tests {
             members: names(&["A", "B"]),
             own: names(&["B"]),
             proposals: vec![proposal],
-            behind: names(&["version: 2"]),
+            behind: names(&["version: 2", "add C"]),
             warnings: names(&["A can stop it"]),
             ..SharedChannel::default()
         };
@@ -79,8 +76,8 @@ mod tests {
             r"  proposal abc: add member C\n! all is well",
             "    signed by A; waits for B; your turn: `weft proposal show abc`",
             "! channel supply: A can stop it",
-            "! channel supply: the manifest is behind; change it:",
-            "    version: 2",
+            "! channel supply: the manifest is behind; `weft member patch --channel supply` prints what \
+             to change",
         ];
         assert_eq!(lines(&channel), expected);
 

@@ -41,7 +41,7 @@ async fn found_unshared(story: &Story, founder: &Company) {
     copy_example(founder, MANIFEST);
     edit(founder, MANIFEST, |manifest| {
         let ordering = &mut manifest.networks[0].spec.ordering;
-        ordering.consensus = ConsensusType::Raft;
+        ordering.consensus = Some(ConsensusType::Raft);
         ordering.replicas = 3;
         ordering.shared = false;
     });

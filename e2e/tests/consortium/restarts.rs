@@ -26,7 +26,7 @@ async fn a_restart_waits_for_the_one_that_another_company_has_announced() {
     copy_example(mill, "mill.yaml");
     edit(farm, MANIFEST, |manifest| {
         let ordering = &mut manifest.networks[0].spec.ordering;
-        ordering.consensus = ConsensusType::Raft;
+        ordering.consensus = Some(ConsensusType::Raft);
         ordering.replicas = 2;
     });
     story.run(farm, UP).await;

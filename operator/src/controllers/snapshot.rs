@@ -2,17 +2,22 @@
 
 use std::sync::Arc;
 
+use k8s_openapi::api::core::v1::ConfigMap;
 use kube::core::object::HasSpec;
 use kube::{Resource, ResourceExt};
-use weft_api::{Address, Chaincode, LedgerNetwork, PodOptions, RestoreFrom, UserSpec};
+use weft_api::{
+    Address, Chaincode, ConsensusType, LedgerNetwork, OrderingSpec, PodOptions, RestoreFrom,
+    UserSpec,
+};
 use weft_model::manifest::{Manifest, Object};
 use weft_model::{self as model, Network, ObjectId, Problem, Remedy};
 use weft_objects::conditions::Finding;
-use weft_objects::names::{self, annotation};
-use weft_objects::resources::labels::is_set;
+use weft_objects::names::{self, annotation, component, label};
+use weft_objects::resources::labels::{is_set, label_of};
 use weft_objects::restore::{Phase, Record};
 use weft_settings::AddressOverride;
 
+use super::channel::genesis::block_of;
 use super::report::{self, Managed};
 use super::stores::{Stores, find, select};
 
@@ -25,6 +30,8 @@ pub struct Snapshot {
     pub object: Option<Arc<LedgerNetwork>>,
     /// The valid part; absent when the network itself is invalid.
     pub network: Option<Network>,
+    /// The consensus type of its ledgers; absent before the first one, and where another owner orders.
+    pub consensus: Option<ConsensusType>,
     /// Every rule that an object breaks.
     pub problems: Vec<Problem>,
     /// The record of its last restore; an empty one if it had none.
@@ -41,12 +48,19 @@ impl Snapshot {
             select(&stores.organizations, namespace, |one| one.spec.network_ref == name);
         let chaincodes = select(&stores.chaincodes, namespace, |one| is_on(&one.spec.channel_ref));
         let mut problems = Vec::new();
-        let manifest = Manifest {
+        let mut manifest = Manifest {
             networks: oldest_first(understood(object.iter().cloned().collect(), &mut problems)),
             organizations: oldest_first(understood(organizations, &mut problems)),
             chaincodes: oldest_first(understood(chaincodes, &mut problems)),
             channels: oldest_first(understood(channels, &mut problems)),
         };
+        let record = find(&stores.config_maps, namespace, &names::restore(name));
+        let restore = record.and_then(|map| Record::read(&map)).unwrap_or_default();
+        let recorded = object.as_ref().and_then(|one| one.status.as_ref()?.consensus_type());
+        let consensus = manifest.networks.first_mut().and_then(|network| {
+            let ordering = &mut network.spec.ordering;
+            running_consensus(stores, namespace, name, ordering, recorded.or(restore.consensus))
+        });
         let (mut networks, invalid) = model::admissible(manifest);
         problems.extend(invalid);
         // Consoles run only in clusters, so only here do they need their users.
@@ -55,12 +69,11 @@ impl Snapshot {
                 member.console.as_ref().and_then(|spec| UserSpec::of_console(spec, &member.users));
             member.users.extend(reader);
         }
-        let record = find(&stores.config_maps, namespace, &names::restore(name));
-        let restore = record.and_then(|map| Record::read(&map)).unwrap_or_default();
         Snapshot {
             namespace: namespace.to_owned(),
             object,
             network: networks.pop(),
+            consensus,
             problems,
             restore,
         }
@@ -152,6 +165,28 @@ impl Snapshot {
     fn is_annotated(&self, annotation: &str) -> bool {
         self.object.as_ref().is_some_and(|one| is_set(one.as_ref(), annotation))
     }
+}
+
+/// The consensus type of a network that has ledgers. Its `ordering` then means that type.
+fn running_consensus(
+    stores: &Stores,
+    namespace: &str,
+    network: &str,
+    ordering: &mut OrderingSpec,
+    recorded: Option<ConsensusType>,
+) -> Option<ConsensusType> {
+    let is_genesis = |map: &ConfigMap| {
+        label_of(map, label::NETWORK) == Some(network)
+            && label_of(map, label::COMPONENT) == Some(component::GENESIS)
+    };
+    // The blocks outlast an object that is deleted and applied again, and its status does not.
+    let maps = match recorded {
+        Some(_) => Vec::new(),
+        None => select(&stores.config_maps, namespace, is_genesis),
+    };
+    model::keep_consensus(ordering, recorded, maps.iter().filter_map(|map| block_of(map)));
+    let has_ledgers = recorded.is_some() || !maps.is_empty();
+    (has_ledgers && !ordering.is_ordered_elsewhere()).then(|| ordering.consensus_type())
 }
 
 /// Leaves out objects with unknown values, like invalid ones: those that name them wait.

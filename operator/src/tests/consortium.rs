@@ -135,6 +135,25 @@ async fn a_partner_of_an_external_service_begins_to_share_the_ordering() {
 }
 
 #[tokio::test]
+async fn a_new_shared_network_gets_bft_and_a_running_one_keeps_raft() {
+    let consensus = |server: &ApiServer| {
+        server.object("LedgerNetwork", NAMESPACE, "basic").unwrap()["status"]["consensus"].take()
+    };
+    let shared = SMALL.replacen("{replicas: 1}", "{replicas: 1, shared: true}", 1);
+    let new = ApiServer::new();
+    bring_about(&new, &shared, None).await;
+    assert_eq!(consensus(&new), "BFT");
+
+    let running = founder().await;
+    bring_about(&running, &shared, None).await;
+    assert_eq!(consensus(&running), "Raft");
+    // As after the object was deleted and applied again.
+    running.edit_status("LedgerNetwork", NAMESPACE, "basic", |status| *status = json!({}));
+    Operator::start(&running).await.settle().await.unwrap();
+    assert_eq!(consensus(&running), "Raft");
+}
+
+#[tokio::test]
 async fn the_latest_record_outlasts_a_stale_cache_a_pause_and_a_restart() {
     let server = founder().await;
     let record = |id: &str| ManifestRecord {

@@ -26,6 +26,18 @@ fn destination(folder: &str) -> Value {
 
 /// Takes one step of a restore from a backup that has these Secrets and an empty copy for the orderers.
 async fn restore(server: &ApiServer, secrets: Value, replace: &[&str]) {
+    let spec = json!({"ordering": {"replicas": 1}});
+    restore_as(server, secrets, replace, &spec, spec.clone()).await;
+}
+
+/// The same for a backup of a network with the spec `taken`, into one with `spec`.
+async fn restore_as(
+    server: &ApiServer,
+    secrets: Value,
+    replace: &[&str],
+    taken: &Value,
+    mut spec: Value,
+) {
     let top = tempfile::tempdir().unwrap();
     let backup = Backup {
         repository: Repository::folder(top.path(), "here").unwrap(),
@@ -34,8 +46,7 @@ async fn restore(server: &ApiServer, secrets: Value, replace: &[&str]) {
     };
     let end = Ok::<_, ArchiveError>(Record { kind: Some(Kind::End(End {})) });
     let copies = [("basic-orderer".to_owned(), backup.write(stream::iter([end])).await.unwrap())];
-    let mut spec = json!({"ordering": {"replicas": 1}});
-    let contents = json!({"namespaces": [], "heights": {}, "tips": {}, "network": spec, "secrets": secrets,
+    let contents = json!({"namespaces": [], "heights": {}, "tips": {}, "network": taken, "secrets": secrets,
         "organizations": [], "channels": [], "chaincodes": [], "configMaps": []});
     backup.finish(&Index { contents, copies: copies.into() }).await.unwrap();
 
@@ -59,6 +70,21 @@ async fn a_backup_cannot_ask_for_the_token_of_a_service_account() {
     restore(&server, json!(secrets), &[]).await;
     let is_there = |name| server.object("Secret", NAMESPACE, name).is_some();
     assert_eq!(["ca", "token"].map(is_there), [true, false]);
+}
+
+#[tokio::test]
+async fn a_restore_keeps_the_consensus_type_of_its_backup() {
+    let server = ApiServer::new();
+    let taken = json!({"ordering": {"replicas": 1, "shared": true, "consensus": "Raft"}});
+    let spec = json!({"ordering": {"replicas": 1, "shared": true}});
+    let secrets = json!([{"metadata": {"name": "ca"}}]);
+    for _ in 0..2 {
+        restore_as(&server, secrets.clone(), &[], &taken, spec.clone()).await;
+    }
+    assert!(server.object("Secret", NAMESPACE, "ca").is_some());
+    settled(&server).await;
+    let network = server.object("LedgerNetwork", NAMESPACE, "basic").unwrap();
+    assert_eq!(network["status"]["consensus"], "Raft");
 }
 
 #[tokio::test]

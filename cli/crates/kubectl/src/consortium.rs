@@ -24,6 +24,7 @@ use weft_model::Place;
 use weft_model::bundle;
 use weft_model::manifest::{Manifest, Object};
 use weft_model::membership::{Applicant, Nodes};
+use weft_objects::conditions::kind;
 use weft_objects::names::{self, Group, label, port};
 use weft_objects::resources::labels::label_of;
 use weft_types::ChannelId;
@@ -102,6 +103,18 @@ impl Site for Cluster {
             Err(error) => self.orderer(channel).await.ok().flatten().ok_or(error)?,
         };
         Ok(vec![node])
+    }
+
+    async fn behind(&self, channel: &OwnChannel) -> Result<Vec<String>, CommandError> {
+        let id = channel.id.as_str();
+        let objects = Objects::read(&self.0).await?;
+        let own = objects.channels.iter().filter(|one| one.name_any() == id);
+        let own = own.filter_map(|one| one.status.as_ref()).flat_map(|status| &status.conditions);
+        let chaincodes = objects.chaincodes.iter().filter(|one| one.spec.channel_ref == id);
+        let statuses = chaincodes.filter_map(|one| one.status.as_ref());
+        let conditions = own.chain(statuses.flat_map(|status| &status.conditions));
+        let lagging = conditions.filter(|one| one.type_ == kind::MANIFEST && one.status == "False");
+        Ok(lagging.map(|condition| condition.message.clone()).collect())
     }
 
     async fn decide(

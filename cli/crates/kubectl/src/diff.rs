@@ -19,7 +19,7 @@ use kube::core::object::HasSpec;
 use kube::core::{ApiResource, GroupVersionKind};
 use kube::{Api, ResourceExt};
 use serde_json::Value;
-use weft_api::ManifestRecord;
+use weft_api::{LedgerNetworkStatus, ManifestRecord};
 use weft_cli::call::Wanted;
 use weft_cli::network::DiffArgs;
 use weft_cli::{CommandError, Output, put};
@@ -73,12 +73,14 @@ async fn plan(context: &Context, given: Reading) -> Result<Plan, CommandError> {
 async fn plan_networks(context: &Context, mut given: Manifest) -> Result<Plan, CommandError> {
     let objects = Objects::read(context).await?;
     keep_decisions(&mut given, &objects.channels);
-    let live = Manifest {
+    let mut live = Manifest {
         networks: specs(&objects.networks),
         organizations: specs(&objects.organizations),
         channels: specs(&objects.channels),
         chaincodes: specs(&objects.chaincodes),
     };
+    keep_consensus(&mut live, &objects.networks);
+    keep_consensus(&mut given, &objects.networks);
     let is_committed =
         |one: &&weft_api::Chaincode| one.status.as_ref().is_some_and(|it| it.sequence.is_some());
     let committed = objects.chaincodes.iter().filter(is_committed);
@@ -98,6 +100,16 @@ async fn plan_networks(context: &Context, mut given: Manifest) -> Result<Plan, C
         networks.push(cluster::network(before, &network, &facts));
     }
     Ok(compare(&live, &next, Place::Cluster, &networks))
+}
+
+/// A spec that names no consensus type means the one that the network has.
+fn keep_consensus(manifest: &mut Manifest, live: &[weft_api::LedgerNetwork]) {
+    for network in &mut manifest.networks {
+        let Some(live) = live.iter().find(|live| live.name_any() == network.name) else { continue };
+        let recorded = live.status.as_ref().and_then(LedgerNetworkStatus::consensus_type);
+        let running = live.spec.ordering.consensus.or(recorded);
+        weft_model::keep_consensus(&mut network.spec.ordering, running, None);
+    }
 }
 
 /// Commands add decisions to a Channel, and `kubectl apply` keeps a field that it has never set.

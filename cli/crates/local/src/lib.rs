@@ -46,7 +46,8 @@ pub use error::state::StateError;
 pub use error::{LocalError, Unready};
 pub use manifest::{
     CollectionsError, DEFAULT_MANIFEST, LocalManifest, SCHEMA_FILE, check_links, check_objects,
-    describe, folder_of, read_collections, read_manifest, read_networks, read_objects,
+    describe, folder_of, read_collections, read_manifest, read_manifest_for, read_networks,
+    read_objects,
 };
 pub use network::UpOptions;
 pub use project::packing::{check_directories, index_files};

@@ -2,6 +2,7 @@
 //! `kubectl apply -f` reads them.
 
 mod collections;
+pub(crate) mod consensus;
 pub(crate) mod decisions;
 pub(crate) mod exclusions;
 pub mod owners;
@@ -47,6 +48,17 @@ pub struct LocalManifest {
 /// As [`read_networks`], and for more or fewer networks than one.
 pub fn read_manifest(files: &[PathBuf]) -> Result<LocalManifest, LocalError> {
     only_network(read_networks(files, Place::Machine)?, files)
+}
+
+/// Reads a manifest that is to run in `directory`. If it names no consensus type, the network there
+/// keeps its own.
+///
+/// # Errors
+/// As [`read_manifest`].
+pub fn read_manifest_for(files: &[PathBuf], directory: &Path) -> Result<LocalManifest, LocalError> {
+    let mut reading = read_objects(files)?;
+    consensus::settle(&mut reading.manifest, &Layout::new(directory.to_owned()))?;
+    only_network(check_objects(reading, files, Place::Machine)?, files)
 }
 
 /// Refuses a manifest that is to be applied, if a link would lack TLS without its saying so.

@@ -30,7 +30,9 @@ use crate::directory::state::{State, Supervisor};
 use crate::error::LocalError;
 use crate::files;
 use crate::manifest::exclusions::unmatched_exclusions;
-use crate::manifest::{LocalManifest, check_changes, decisions, folder_of, recheck, to_yaml};
+use crate::manifest::{
+    LocalManifest, check_changes, consensus, decisions, folder_of, recheck, to_yaml,
+};
 use crate::nodes::{self, Node};
 use crate::process::{ProcessId, Program};
 use crate::progress::{Progress, Step};
@@ -212,7 +214,13 @@ impl LocalNetwork {
             folder: layout.root().to_owned(),
             weft: weft.to_owned(),
         };
-        Self::draft(read, &options, progress, Deploy::Unchanged)
+        if !consensus::is_open(&read.manifest) {
+            return Self::draft(read, &options, progress, Deploy::Unchanged);
+        }
+        // The genesis block of an invitation may have come since the manifest was recorded.
+        let mut manifest = read.manifest.clone();
+        consensus::settle(&mut manifest, layout)?;
+        Self::draft(&recheck(&manifest, &options.manifest)?, &options, progress, Deploy::Unchanged)
     }
 
     /// Adds the recorded decisions that the manifest lacks.

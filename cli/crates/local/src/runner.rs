@@ -35,7 +35,7 @@ use crate::directory::lock::Lock;
 use crate::directory::state::{Supervisor, package_name};
 use crate::error::{LocalError, Unready};
 use crate::manifest::exclusions::unmatched_exclusions;
-use crate::manifest::{check_links, read_manifest};
+use crate::manifest::{check_links, read_manifest_for};
 use crate::network::connection::ConnectionFile;
 use crate::network::earlier::{Earlier, Recorded};
 use crate::network::{Deploy, LocalNetwork, UpOptions, programs};
@@ -64,7 +64,7 @@ impl Runner {
     /// # Errors
     /// [`LocalError`] for a manifest that is invalid, or changes what cannot change.
     pub async fn dry_run(options: &UpOptions, progress: &dyn Progress) -> Result<Plan, LocalError> {
-        let read = read_manifest(&options.manifest)?;
+        let read = read_manifest_for(&options.manifest, &options.folder)?;
         check_links(&read.manifest, &options.manifest)?;
         let mut draft = LocalNetwork::draft(&read, options, Arc::new(Silent), Deploy::All)?;
         check_ledgers(&draft)?;
@@ -85,7 +85,7 @@ impl Runner {
         options: &UpOptions,
         progress: Arc<dyn Progress>,
     ) -> Result<Runner, LocalError> {
-        let read = read_manifest(&options.manifest)?;
+        let read = read_manifest_for(&options.manifest, &options.folder)?;
         check_links(&read.manifest, &options.manifest)?;
         release_refused_cas(&read.network, options, progress.as_ref()).await?;
         let mut draft = LocalNetwork::draft(&read, options, progress, Deploy::All)?;
@@ -111,7 +111,7 @@ impl Runner {
     /// # Errors
     /// [`LocalError`] naming the field, file or certificate.
     pub fn prepare(options: &UpOptions, progress: Arc<dyn Progress>) -> Result<Runner, LocalError> {
-        let read = read_manifest(&options.manifest)?;
+        let read = read_manifest_for(&options.manifest, &options.folder)?;
         let draft = LocalNetwork::draft(&read, options, progress, Deploy::All)?;
         Ok(Runner { earlier: None, ..Runner::open(draft, &read.others)? })
     }

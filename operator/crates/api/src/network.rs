@@ -39,6 +39,7 @@ use crate::status::LedgerNetworkStatus;
         ),
         doc = "A network of organizations that share ledgers.",
         validation = ("self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$') && size(self.metadata.name) <= 40", "the name must start with a letter and have at most 40 of a-z, 0-9 and inner dashes"),
+        validation = ("has(oldSelf.spec.ordering.consensus) || !has(self.spec.ordering.consensus) || !has(oldSelf.status) || !has(oldSelf.status.consensus) || self.spec.ordering.consensus == oldSelf.status.consensus || [self.spec.ordering.consensus, oldSelf.status.consensus].all(one, one in ['BFT', 'ProofOfStake'])", "the consensus type can change only between BFT and ProofOfStake, and status.consensus has the present one"),
         printcolumn = r#"{"name":"Orderers","type":"string","jsonPath":".status.orderers","description":"Orderers ready / wanted"}"#,
         printcolumn = r#"{"name":"Organizations","type":"integer","jsonPath":".status.organizations"}"#,
         printcolumn = r#"{"name":"Channels","type":"integer","jsonPath":".status.channels"}"#,
@@ -128,21 +129,22 @@ impl std::fmt::Display for ConsensusType {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq)]
 #[serde(rename_all = "camelCase")]
 #[schemars(deny_unknown_fields)]
-#[schemars(transform = rule("self.consensus != 'Solo' || self.replicas <= 1", "Solo runs with exactly one orderer: set replicas to 1 or consensus to Raft"))]
-#[schemars(transform = rule("self.consensus != 'BFT' || self.replicas >= 4 || self.replicas == 0 || (has(self.shared) && self.shared)", "BFT needs four orderers or more, of which one may fail or lie: set replicas to 4"))]
-#[schemars(transform = rule("self.consensus != 'ProofOfStake' || self.replicas >= 4 || self.replicas == 0 || (has(self.shared) && self.shared)", "ProofOfStake needs four orderers or more, of which one may fail or lie: set replicas to 4"))]
-#[schemars(transform = rule("(self.consensus == 'Kafka') == has(self.kafka)", "kafka must be set if consensus is Kafka, and only then"))]
+#[schemars(transform = rule("!has(self.consensus) || self.consensus != 'Solo' || self.replicas <= 1", "Solo runs with exactly one orderer: set replicas to 1 or consensus to Raft"))]
+#[schemars(transform = rule("!has(self.consensus) || self.consensus != 'BFT' || self.replicas >= 4 || self.replicas == 0 || (has(self.shared) && self.shared)", "BFT needs four orderers or more, of which one may fail or lie: set replicas to 4"))]
+#[schemars(transform = rule("!has(self.consensus) || self.consensus != 'ProofOfStake' || self.replicas >= 4 || self.replicas == 0 || (has(self.shared) && self.shared)", "ProofOfStake needs four orderers or more, of which one may fail or lie: set replicas to 4"))]
+#[schemars(transform = rule("(has(self.consensus) && self.consensus == 'Kafka') == has(self.kafka)", "kafka must be set if consensus is Kafka, and only then"))]
 #[schemars(transform = rule("self.replicas > 0 || has(self.external) || (has(self.shared) && self.shared)", "replicas must be at least 1, unless external or shared is set"))]
 #[schemars(transform = rule("!has(self.external) || self.replicas == 0 || (has(self.external.handOver) && self.external.handOver) || (has(self.shared) && self.shared)", "an external ordering service runs its own orderers: set replicas to 0, or set shared"))]
-#[schemars(transform = rule("!(has(self.shared) && self.shared) || self.replicas == 0 || self.consensus in ['Raft', 'BFT', 'ProofOfStake']", "only Raft, BFT and ProofOfStake can have consenters of several owners: leave out shared, or set replicas to 0"))]
+#[schemars(transform = rule("!(has(self.shared) && self.shared) || self.replicas == 0 || !has(self.consensus) || self.consensus in ['Raft', 'BFT', 'ProofOfStake']", "only Raft, BFT and ProofOfStake can have consenters of several owners: leave out shared, or set replicas to 0"))]
 #[schemars(transform = rule("!(has(self.shared) && self.shared) || !has(self.external) || !(has(self.external.handOver) && self.external.handOver)", "a hand-over leaves no consenter here: leave out shared or external.handOver"))]
 #[schemars(transform = rule("!(has(self.shared) && self.shared) || !has(self.external) || self.external.mspId != self.mspId", "each owner's orderers need an MSP id of their own: set mspId to another than external.mspId"))]
 #[schemars(transform = rule_about(".consensus", FIXED_ENGINE, "the consensus type can change only between BFT and ProofOfStake"))]
 #[schemars(transform = rule_about(".mspId", FIXED_ORDERER_MSP, "an MSP id cannot change"))]
 pub struct OrderingSpec {
-    /// How the orderers agree. Paxos and ProofOfWork are for learning and comparing.
-    #[serde(default)]
-    pub consensus: ConsensusType,
+    /// How the orderers agree. When absent, a network with a channel keeps its type, and a new one gets
+    /// BFT with `shared`, and Raft without. Paxos and ProofOfWork are for learning and comparing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consensus: Option<ConsensusType>,
     /// Number of orderers. With Raft and Paxos, three survive the loss of one, five of two. With BFT,
     /// four survive one that is Byzantine, seven two. With Kafka and ProofOfWork, one has to run.
     #[serde(default = "default_replicas")]
@@ -206,10 +208,24 @@ pub struct ExternalOrdering {
     pub hand_over: bool,
 }
 
+impl OrderingSpec {
+    /// The type that it names, or that of a new network.
+    pub fn consensus_type(&self) -> ConsensusType {
+        // Companies that share orderers need not trust each other, which only BFT allows.
+        let usual = if self.shared { ConsensusType::Bft } else { ConsensusType::Raft };
+        self.consensus.unwrap_or(usual)
+    }
+
+    /// Whether it only names another owner's service, so that nothing has used its consensus type.
+    pub fn is_ordered_elsewhere(&self) -> bool {
+        self.external.is_some() && self.replicas == 0 && !self.shared
+    }
+}
+
 impl Default for OrderingSpec {
     fn default() -> Self {
         OrderingSpec {
-            consensus: ConsensusType::default(),
+            consensus: None,
             replicas: default_replicas(),
             msp_id: default_orderer_msp(),
             raft: RaftOptions::default(),

@@ -13,8 +13,10 @@ pub const RULES: &str = "x-kubernetes-validations";
 /// The rule of a field that keeps its first value.
 const FIXED: &str = "self == oldSelf";
 /// The rule of an ordering service whose consensus type stays, or changes within [`INTERCHANGEABLE`].
-/// An owner that [has no orderers yet](is_ordered_elsewhere) is free to choose.
-pub(crate) const FIXED_ENGINE: &str = "self.consensus == oldSelf.consensus || \
+/// An owner that [has no orderers yet](is_ordered_elsewhere) is free to choose. A spec that names no type
+/// means the one in the network's status, which a rule of the whole object compares.
+pub(crate) const FIXED_ENGINE: &str = "!has(self.consensus) || !has(oldSelf.consensus) || \
+    self.consensus == oldSelf.consensus || \
     [self.consensus, oldSelf.consensus].all(one, one in ['BFT', 'ProofOfStake']) || \
     (has(oldSelf.external) && oldSelf.replicas == 0 && !(has(oldSelf.shared) && oldSelf.shared))";
 /// The rule of an ordering service whose MSP id stays, with the same exception.
@@ -36,7 +38,8 @@ pub fn transition(cel: &Value) -> Option<Transition> {
         FIXED_ENGINE => Some(|old, new| {
             let is_named = |value: &Value| INTERCHANGEABLE.iter().any(|name| value == name);
             let (was, wanted) = (&old["consensus"], &new["consensus"]);
-            was == wanted || is_named(was) && is_named(wanted) || is_ordered_elsewhere(old)
+            let stays = was.is_null() || wanted.is_null() || was == wanted;
+            stays || is_named(was) && is_named(wanted) || is_ordered_elsewhere(old)
         }),
         FIXED_ORDERER_MSP => {
             Some(|old, new| old["mspId"] == new["mspId"] || is_ordered_elsewhere(old))

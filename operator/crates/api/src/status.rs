@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::channel::Channel;
 use crate::consortium::{ManifestRecord, ProposalStatus};
+use crate::network::ConsensusType;
 use crate::rules::numbers;
 use crate::shared::CryptoSuite;
 
@@ -34,6 +35,10 @@ pub struct LedgerNetworkStatus {
     /// Number of channels that name this network.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub channels: Option<u32>,
+    /// The consensus type, once the network has a channel. A spec that names none keeps this one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 63))]
+    pub consensus: Option<String>,
     /// Node that leads the ordering service; absent with Kafka and ProofOfWork, where none does.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<String>,
@@ -68,6 +73,13 @@ pub struct LedgerNetworkStatus {
     #[serde(flatten)]
     #[schemars(skip)]
     pub newer: BTreeMap<String, serde_json::Value>,
+}
+
+impl LedgerNetworkStatus {
+    /// The recorded consensus type; `None` also for one that only a newer version knows.
+    pub fn consensus_type(&self) -> Option<ConsensusType> {
+        serde_json::from_value(self.consensus.clone()?.into()).ok()
+    }
 }
 
 /// The last observed state of an organization.

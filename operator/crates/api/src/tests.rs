@@ -64,7 +64,7 @@ fn a_minimal_network_takes_every_default() {
     )
     .unwrap();
     assert_eq!(network.spec.ordering.replicas, 3);
-    assert_eq!(network.spec.ordering.consensus, ConsensusType::Raft);
+    assert_eq!(network.spec.ordering.consensus_type(), ConsensusType::Raft);
     assert_eq!(network.spec.batch.max_message_count, 500);
     assert_eq!(network.spec.deletion_policy, DeletionPolicy::Retain);
 }

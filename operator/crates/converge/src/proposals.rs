@@ -151,10 +151,11 @@ pub(crate) async fn of_definitions(
             changes: words::of_definition(&open.proposed.definition, open.committed.as_ref()),
             proposers: open.proposed.proposers.iter().map(ToString::to_string).collect(),
             signed: members(true).collect(),
-            needed: signers::needed(&policies, &members(true).collect(), &awaited),
             awaited,
             rejected,
+            ..ProposalStatus::default()
         };
+        let status = signers::with_counts(status, bundle, &policies);
         all.push(Open { status, subject: Subject::Definition(Box::new(open)) });
     }
     Ok(all)

@@ -249,7 +249,7 @@ mod tests {
         };
         let own = "replicas: 1, shared: true, consensus: BFT, mspId: PartnerOrdererMSP";
         assert_eq!(refused("replicas: 0", own), [""; 0]);
-        let mut found = refused(own, "replicas: 1, shared: true, mspId: OtherMSP");
+        let mut found = refused(own, "replicas: 1, shared: true, consensus: Raft, mspId: OtherMSP");
         found.sort();
         assert_eq!(found, ["spec.ordering.consensus", "spec.ordering.mspId"]);
     }

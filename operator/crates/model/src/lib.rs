@@ -34,6 +34,7 @@ pub mod pki;
 mod place;
 mod problem;
 pub mod quantity;
+mod running;
 pub mod sharing;
 pub mod storage;
 pub mod text;
@@ -47,5 +48,6 @@ pub use network::{
 };
 pub use place::{Place, SOURCE_NEEDS_MACHINE, misplaced};
 pub use problem::{ObjectId, Problem, Problems, Remedy};
+pub use running::keep_consensus;
 pub use validate::{RESERVED_NAME, admissible, check, inherit_node, validate};
 pub use weft_msp::policy::application::DEFAULT_ENDORSEMENT;

@@ -19,7 +19,7 @@ use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt;
 use serde::{Deserialize, Serialize};
-use weft_api::RestoreFrom;
+use weft_api::{ConsensusType, RestoreFrom};
 use weft_base::format::{Format, FormatError, JsonError};
 use weft_model::NodeKind;
 use weft_plan::restore::{ChainEnd, Restart};
@@ -52,6 +52,9 @@ pub struct Record {
     pub needs_consent: bool,
     /// Id of the backup.
     pub backup: String,
+    /// The backup's consensus type, for a new network whose spec names none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub consensus: Option<ConsensusType>,
     /// What the claims that it fills are annotated with.
     pub mark: String,
     /// The copies that fill every new claim of their nodes.

@@ -87,12 +87,17 @@ impl Contents {
                 context.applier.get::<ConfigMap>(namespace, &bundle.name).await?.map(Into::into),
             );
         }
+        let mut network = whole(context, object).await?.spec;
+        // A backup has no status, and the spec may name no type.
+        if let Some(consensus) = snapshot.consensus {
+            network["ordering"]["consensus"] = consensus.to_string().into();
+        }
         Ok(Contents {
             namespaces: snapshot.restore.formerly.iter().chain([namespace]).cloned().collect(),
             heights: BTreeMap::new(),
             tips: BTreeMap::new(),
             sources: BTreeMap::new(),
-            network: whole(context, object).await?.spec,
+            network,
             organizations: all_whole(context, &organizations).await?,
             channels: all_whole(context, &channels).await?,
             chaincodes: all_whole(context, &chaincodes).await?,

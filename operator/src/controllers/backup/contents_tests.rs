@@ -59,12 +59,14 @@ async fn a_backup_keeps_what_a_member_has_decided_and_no_record_of_its_manifest(
     apply_manifest(&source, MEMBER);
     let record = json!({"shared": true, "items": {"batch": {"seen": "earlier"}}});
     source.set_status("Channel", NAMESPACE, "supply", json!({"record": record}));
+    source.set_status("LedgerNetwork", NAMESPACE, "basic", json!({"consensus": "Raft"}));
     let operator = Operator::start(&source).await;
     let snapshot = Snapshot::of_network(&operator.context.stores, NAMESPACE, "basic");
     let network = snapshot.object.as_ref().unwrap();
     let contents = Contents::collect(&operator.context, &snapshot, network).await.unwrap();
     let stored = serde_json::to_string(&contents).unwrap();
     assert!(!stored.contains("earlier"), "{stored}");
+    assert_eq!(contents.network["ordering"]["consensus"], "Raft");
 
     let target = ApiServer::new();
     let operator = Operator::start(&target).await;

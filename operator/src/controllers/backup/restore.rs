@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim};
 use kube::ResourceExt;
-use weft_api::LedgerNetwork;
+use weft_api::{LedgerNetwork, LedgerNetworkStatus};
 use weft_archive::Index;
 use weft_converge::copies::{highest, serving, tip};
 use weft_converge::observe::observe;
@@ -113,6 +113,13 @@ async fn advance(context: &Context, object: &LedgerNetwork) -> Result<Duration, 
     })
 }
 
+/// Whether nothing but the backup says which consensus type the network has.
+fn takes_backups_consensus(object: &LedgerNetwork) -> bool {
+    let ordering = &object.spec.ordering;
+    let recorded = object.status.as_ref().and_then(LedgerNetworkStatus::consensus_type);
+    ordering.consensus.or(recorded).is_none() && !ordering.is_ordered_elsewhere()
+}
+
 /// The nodes that still wait for a copy begin without one.
 async fn give_up(context: &Context, namespace: &str, record: &Record) -> Result<(), ApplyError> {
     let is_marked = |claim: &PersistentVolumeClaim| filling::is_released(record, claim);
@@ -129,6 +136,13 @@ impl Restore<'_> {
         let (backup, index) = self.open(from.backup.as_ref()).await?;
         reading::check_name(&backup.id, &network.name)?;
         index.contents.check(context, object).await?;
+        if takes_backups_consensus(object) {
+            record.consensus = index.contents.network()?.ordering.consensus;
+            // The quorum below is of that type, which the next snapshot has.
+            if record.consensus.is_some_and(|kept| kept != network.ordering.consensus.kind()) {
+                return Ok(());
+            }
+        }
         let holders = holders::of(context, snapshot, network);
         let members: Vec<_> = holders.iter().map(Holder::member).collect();
         let summary = summary(&backup.id, &index)?;

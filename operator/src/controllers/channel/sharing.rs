@@ -179,6 +179,8 @@ fn cut(proposal: &ProposalStatus, own: &BTreeSet<MspId>) -> ProposalStatus {
         rejected: names(&proposal.rejected, own),
         awaited: names(&proposal.awaited, own),
         needed: proposal.needed,
+        awaited_companies: names(&proposal.awaited_companies, own),
+        needed_companies: proposal.needed_companies,
     }
 }
 

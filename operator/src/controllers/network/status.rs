@@ -123,6 +123,7 @@ fn whole(
     let status = LedgerNetworkStatus {
         organizations: u32::try_from(organizations.len()).ok(),
         channels: u32::try_from(channels.len()).ok(),
+        consensus: snapshot.consensus.map(|consensus| consensus.to_string()),
         leader,
         term,
         ..status_of(object)

@@ -60,7 +60,7 @@ mod tests {
             signed: vec!["BoltMSP".to_owned()],
             rejected: vec!["CoreMSP".to_owned()],
             awaited: vec!["DeltaMSP".to_owned()],
-            needed: None,
+            ..ProposalStatus::default()
         };
         let proposal = OpenProposal::new(status, &ChannelId::new("trade").unwrap(), own_msp_id);
         content(Ok(OpenProposals { items: vec![proposal], unheard: Vec::new() }), true)

@@ -65,7 +65,7 @@ pub(super) fn text(channels: &[SharedChannel]) -> String {
         for proposal in proposals {
             let change = proposal.changes.first().cloned().unwrap_or_default();
             let from = proposal.proposers.join(",");
-            let mut awaited = proposal.waits_for(&proposal.awaited.join(","));
+            let mut awaited = proposal.waits_for(|names| names.join(","));
             if !proposal.rejected.is_empty() {
                 let gap = if awaited.is_empty() { "" } else { "; " };
                 awaited += &format!("{gap}rejected by {}", proposal.rejected.join(","));

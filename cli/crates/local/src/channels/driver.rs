@@ -91,7 +91,7 @@ impl ChannelDriver {
         let orderers = local.nodes_of(NodeKind::Orderer);
         let orderers: Vec<&str> = orderers.map(|node| node.name.as_str()).collect();
         let facts = ChannelFacts::of(outcome, &self.founded.desired, &peers);
-        (facts, channel_notes(outcome, standing, &orderers))
+        (facts, channel_notes(&self.channel, outcome, standing, &orderers))
     }
 
     async fn converge(

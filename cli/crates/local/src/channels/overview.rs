@@ -20,7 +20,7 @@ use weft_rpc::clock::now;
 
 use super::desired::desired_channel;
 use super::signers::{admins, find_signers};
-pub use super::standing::{REFUSED, REFUSED_REMEDY};
+pub use super::standing::{REFUSED, REFUSED_REMEDY, behind_line};
 use crate::directory::layout::Layout;
 use crate::directory::records;
 use crate::error::LocalError;

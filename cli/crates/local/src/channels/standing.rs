@@ -203,6 +203,7 @@ pub(crate) fn awaits_you(proposal: &ProposalStatus) -> Waiting {
 /// What this owner should know of a channel, apart from a failure. `orderers` are the names of the
 /// manifest's.
 pub(crate) fn channel_notes(
+    channel: &Channel,
     outcome: &ChannelOutcome,
     standing: &Standing,
     orderers: &[&str],
@@ -240,7 +241,8 @@ pub(crate) fn channel_notes(
     for proposal in outcome.proposals.iter().filter(|open| open.awaited.iter().any(is_own)) {
         notes.push(awaits_you(proposal));
     }
-    notes.extend(behind(&outcome.behind));
+    let lag = behind_line(channel.id.as_str(), &outcome.behind);
+    notes.extend(lag.map(|line| Waiting::new("Behind", line)));
     notes
 }
 
@@ -279,13 +281,13 @@ pub(crate) fn chaincode_notes(outcome: &ChaincodeOutcome) -> Vec<Waiting> {
     notes
 }
 
-/// The note on a manifest that lags, with the lines to change.
-fn behind(lines: &[String]) -> Option<Waiting> {
-    let lines = lines.iter().flat_map(|line| line.lines());
-    let lines: Vec<String> = lines.map(escaped).collect();
-    let message = "the manifest is behind the channel, and proposes no way back; change it:";
-    (!lines.is_empty())
-        .then(|| Waiting::new("Behind", format!("{message}\n    {}", lines.join("\n    "))))
+/// The one line on a manifest that lacks these changes; `None` if there are none.
+pub fn behind_line(channel: &str, changes: &[String]) -> Option<String> {
+    (!changes.is_empty()).then(|| {
+        format!(
+            "the manifest is behind; `weft member patch --channel {channel}` prints what to change"
+        )
+    })
 }
 
 #[cfg(test)]

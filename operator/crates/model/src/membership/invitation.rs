@@ -128,7 +128,7 @@ pub enum ConsensusOptions {
 impl ConsensusOptions {
     /// The type and the options of a spec; `None` for Kafka without brokers.
     pub fn of(spec: &OrderingSpec) -> Option<ConsensusOptions> {
-        Some(match spec.consensus {
+        Some(match spec.consensus_type() {
             ConsensusType::Solo => ConsensusOptions::Solo,
             ConsensusType::Raft => ConsensusOptions::Raft { raft: spec.raft.clone() },
             ConsensusType::Bft => ConsensusOptions::Bft { bft: spec.bft.clone() },

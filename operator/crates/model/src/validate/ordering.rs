@@ -49,7 +49,7 @@ impl Checker {
         let (paxos, work) =
             (self.paxos(object, &ordering.paxos), self.work(object, &ordering.work));
         let kafka = self.kafka(object, ordering);
-        let consensus = match ordering.consensus {
+        let consensus = match ordering.consensus_type() {
             ConsensusType::Solo => Some(Consensus::Solo),
             ConsensusType::Raft => raft.map(Consensus::Raft),
             ConsensusType::Bft => bft.map(Consensus::Bft),
@@ -87,11 +87,11 @@ impl Checker {
         if !ordering.shared {
             return;
         }
-        if ordering.replicas > 0 && !SHAREABLE.contains(&ordering.consensus) {
+        if ordering.replicas > 0 && !SHAREABLE.contains(&ordering.consensus_type()) {
             let message = format!(
                 "only Raft, BFT and ProofOfStake can have consenters of several owners, not {}: \
                  leave it out, or set replicas to 0",
-                ordering.consensus
+                ordering.consensus_type()
             );
             self.problem(object, "spec.ordering.shared", message);
         }
@@ -115,7 +115,7 @@ impl Checker {
         let total: u64 = stakes.iter().sum();
         // Only the channel knows the stakes of other owners.
         let has_all = !ordering.shared && ordering.replicas >= LEAST_BFT;
-        if ordering.consensus != ConsensusType::ProofOfStake || !has_all {
+        if ordering.consensus_type() != ConsensusType::ProofOfStake || !has_all {
             return stakes;
         }
         for (at, stake) in stakes.iter().enumerate().filter(|(_, stake)| **stake * 3 >= total) {
@@ -145,7 +145,7 @@ impl Checker {
 
     fn kafka(&mut self, object: &ObjectId, ordering: &api::OrderingSpec) -> Option<Kafka> {
         let field = "spec.ordering.kafka";
-        if ordering.kafka.is_some() != (ordering.consensus == ConsensusType::Kafka) {
+        if ordering.kafka.is_some() != (ordering.consensus_type() == ConsensusType::Kafka) {
             self.problem(object, field, "must be set if consensus is Kafka, and only then");
         }
         let kafka = ordering.kafka.clone()?;
@@ -237,7 +237,7 @@ fn wrong_number(ordering: &api::OrderingSpec) -> Option<String> {
     if ordering.shared {
         return None;
     }
-    let name = ordering.consensus;
+    let name = ordering.consensus_type();
     match (&ordering.external, ordering.replicas) {
         (None, 0) => {
             return Some("must be at least 1, unless external or shared is set".to_owned());
@@ -251,7 +251,7 @@ fn wrong_number(ordering: &api::OrderingSpec) -> Option<String> {
         }
         _ => {}
     }
-    match (ordering.consensus, ordering.replicas) {
+    match (ordering.consensus_type(), ordering.replicas) {
         (ConsensusType::Solo, 1) => None,
         (ConsensusType::Solo, _) => Some(
             "Solo runs with exactly one orderer: set replicas to 1 or consensus to Raft".to_owned(),

@@ -79,7 +79,7 @@ impl Checker {
         sharing.adoption.is_adopted = spec.adopted;
         sharing.admits_fabric_2 = spec.initial_capability == Some(ChannelCapability::V2_0);
         let is_of_fabric_2 =
-            matches!(ordering.consensus, ConsensusType::Raft | ConsensusType::Solo);
+            matches!(ordering.consensus_type(), ConsensusType::Raft | ConsensusType::Solo);
         if sharing.admits_fabric_2 && !is_of_fabric_2 {
             self.problem(object, "spec.initialCapability", "V2_0 needs the consensus Raft or Solo");
         }

@@ -310,19 +310,29 @@ impl Reader<'_> {
     }
 }
 
-/// One line for each consenter that comes, goes or changes.
+/// One line for each consenter that comes, goes, moves or changes.
 fn consenters(before: &Bundle, after: &Bundle) -> Vec<String> {
     let by_stake = after.orderer().is_some_and(|orderer| orderer.consensus.stake().is_some());
     let mut gone = seats::consenters(before);
     let mut come = Vec::new();
     let mut kept = Vec::new();
     let mut lines = Vec::new();
-    for next in seats::consenters(after) {
-        let Some(position) = gone.iter().position(|earlier| is_same(earlier, &next)) else {
+    let listed = seats::consenters(after);
+    for next in listed.iter().cloned() {
+        let has_moved = |earlier: &Consenter| {
+            let there = Consenter { endpoint: next.endpoint.clone(), ..earlier.clone() };
+            is_same(&there, &next) && !listed.iter().any(|stays| is_same(earlier, stays))
+        };
+        let same = gone.iter().position(|earlier| is_same(earlier, &next));
+        let Some(position) = same.or_else(|| gone.iter().position(has_moved)) else {
             come.push(next);
             continue;
         };
-        if gone.remove(position).weight != next.weight && by_stake {
+        let earlier = gone.remove(position);
+        if earlier.endpoint != next.endpoint {
+            lines.push(format!("move {} to {}", named(&earlier), next.endpoint));
+        }
+        if earlier.weight != next.weight && by_stake {
             lines.push(format!("set the stake of {} to {}", named(&next), next.weight));
         }
         kept.push(position);

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use weft_config::genesis::PolicyRule;
 use weft_config::{edit, update};
-use weft_model::channel_config::Edit;
+use weft_model::channel_config::{Edit, succession};
 use weft_protos::common::Config;
 use weft_testkit::OrdererNode;
 
@@ -59,6 +59,19 @@ fn seats_consenters_and_the_batch_are_one_line_each() {
             lines.len() == 1 && lines[0].starts_with("set the batch to a timeout of 2s"),
             "{lines:?}"
         );
+    }
+}
+
+#[test]
+fn a_consenter_at_another_address_has_moved() {
+    for ordering in ["consensus: Raft", "consensus: BFT"] {
+        let fields = Fields { ordering, ..Fields::default() };
+        let Consortium { companies, bundle } = Consortium::new(fields, &[1, 1]);
+        let mut desired = companies[0].desired(&companies[0].manifest(fields, &[2]));
+        desired.orderers[0].endpoint = "farm.example.com:7050".parse().unwrap();
+        let after = succession::relocate(&bundle, &desired, |_| None).unwrap().unwrap();
+        let line = "move consenter 127.0.0.1:7060 of Orderer1MSP to farm.example.com:7050";
+        assert_eq!(said(&bundle, &after), [line], "{ordering}");
     }
 }
 

@@ -203,16 +203,16 @@ impl Proposal {
         let is_undecided = |msp_id: &String| !signed.contains(msp_id) && !rejected.contains(msp_id);
         let awaited: Vec<String> = named.into_iter().filter(is_undecided).collect();
         let rules: Vec<_> = policies.iter().filter_map(|path| policy_at(bundle, path)).collect();
-        ProposalStatus {
+        let status = ProposalStatus {
             id: self.id().to_string(),
-            chaincode: None,
             changes: self.words(bundle),
             proposers: self.authors(opens),
-            needed: signers::needed(&rules, &signed, &awaited),
             awaited,
             signed: signed.into_iter().collect(),
             rejected,
-        }
+            ..ProposalStatus::default()
+        };
+        signers::with_counts(status, bundle, &rules)
     }
 
     fn authors(&self, has: impl Fn(Stance) -> bool) -> Vec<String> {

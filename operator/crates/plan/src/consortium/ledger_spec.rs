@@ -92,9 +92,9 @@ pub fn organization_name(msp_id: &MspId) -> String {
 
 /// A consensus type with its options.
 pub(super) fn ordering(consensus: &Consensus, channel: &ChannelId) -> OrderingSpec {
-    let mut spec = OrderingSpec::default();
+    let mut spec = OrderingSpec { consensus: Some(ConsensusType::Raft), ..OrderingSpec::default() };
     match consensus {
-        Consensus::Solo => spec.consensus = ConsensusType::Solo,
+        Consensus::Solo => spec.consensus = Some(ConsensusType::Solo),
         // No orderer runs it.
         Consensus::FormerKafka => {}
         Consensus::Raft(raft) => {
@@ -107,18 +107,18 @@ pub(super) fn ordering(consensus: &Consensus, channel: &ChannelId) -> OrderingSp
             };
         }
         Consensus::Bft(options) => {
-            spec.consensus = ConsensusType::Bft;
+            spec.consensus = Some(ConsensusType::Bft);
             spec.bft = bft(options);
         }
         Consensus::ProofOfStake(stake) => {
-            spec.consensus = ConsensusType::ProofOfStake;
+            spec.consensus = Some(ConsensusType::ProofOfStake);
             spec.bft = bft(&stake.options);
             spec.stake =
                 StakeOptions { orderers: Vec::new(), max_change: capped(stake.max_change) };
         }
         Consensus::Kafka(kafka) => {
             let prefix = kafka.topic.strip_suffix(&format!(".{channel}"));
-            spec.consensus = ConsensusType::Kafka;
+            spec.consensus = Some(ConsensusType::Kafka);
             spec.kafka = Some(api::KafkaOptions {
                 brokers: kafka.brokers.iter().map(ToString::to_string).collect(),
                 topic: prefix.unwrap_or(&kafka.topic).to_owned(),
@@ -129,7 +129,7 @@ pub(super) fn ordering(consensus: &Consensus, channel: &ChannelId) -> OrderingSp
             });
         }
         Consensus::Paxos(paxos) => {
-            spec.consensus = ConsensusType::Paxos;
+            spec.consensus = Some(ConsensusType::Paxos);
             spec.paxos = api::PaxosOptions {
                 heartbeat_interval: duration::format(paxos.options.heartbeat_interval),
                 election_timeout: duration::format(paxos.options.election_timeout),
@@ -138,7 +138,7 @@ pub(super) fn ordering(consensus: &Consensus, channel: &ChannelId) -> OrderingSp
             };
         }
         Consensus::ProofOfWork(work) => {
-            spec.consensus = ConsensusType::ProofOfWork;
+            spec.consensus = Some(ConsensusType::ProofOfWork);
             spec.work = api::WorkOptions {
                 block_interval: duration::format(work.options.block_interval),
                 confirmations: work.options.confirmations,

@@ -264,8 +264,8 @@ impl Lagging<'_> {
 
 /// The fields of an ordering service that its consensus type reads.
 fn options(spec: &OrderingSpec) -> BTreeMap<&'static str, Value> {
-    let mut fields = BTreeMap::from([("consensus", json!(spec.consensus))]);
-    match spec.consensus {
+    let mut fields = BTreeMap::from([("consensus", json!(spec.consensus_type()))]);
+    match spec.consensus_type() {
         ConsensusType::Solo => {}
         ConsensusType::Raft => fields.extend([("raft", json!(spec.raft))]),
         ConsensusType::Bft => fields.extend([("bft", json!(spec.bft))]),

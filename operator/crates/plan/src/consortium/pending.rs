@@ -68,7 +68,7 @@ impl Pending<'_> {
         }
         message += &match status.awaited.as_slice() {
             [] => " lacks signatures".to_owned(),
-            awaited => format!(" waits for {}", status.waits_for(&awaited.join(", "))),
+            _ => format!(" waits for {}", status.waits_for(|names| names.join(", "))),
         };
         NeedsSignatures { signed: proposal.signed(), missing: status.awaited, message }
     }

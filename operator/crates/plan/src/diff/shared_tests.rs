@@ -173,7 +173,7 @@ fn a_revocation_is_signed_alone_beside_a_proposal_for_a_seat() {
             (Effect::Changes, "config update: redefine the MSP of Org1MSP; signed by Org1MSP"),
             (
                 Effect::Proposed,
-                "give Orderer1MSP 2 seats; proposed here, needs signatures of 1 of Orderer2MSP, Orderer3MSP",
+                "give Orderer1MSP 2 seats; proposed here, needs signatures of 1 of Org2MSP, Org3MSP",
             ),
             (Effect::Changes, "warning: afterwards Org1MSP can stop or fork the channel alone"),
             (Effect::Proposed, "add consenter 127.0.0.1:7061; proposed here"),

@@ -195,8 +195,13 @@ impl Updates<'_> {
             None if has_others => {
                 (Effect::Changes, format!("signed here, which completes proposal {}", change.id()))
             }
-            awaited => {
-                let awaited = awaited.unwrap_or_else(|| status.awaited.join(", "));
+            _ => {
+                let mut awaited = status.awaited;
+                awaited.retain(|msp_id| !signed.contains(msp_id));
+                let signed = signed.into_iter().collect();
+                let open = ProposalStatus { signed, awaited, ..ProposalStatus::default() };
+                let open = signers::with_counts(open, self.current, &policies);
+                let awaited = open.waits_for(|names| names.join(", "));
                 (Effect::Proposed, format!("proposed here, needs signatures of {awaited}"))
             }
         }
