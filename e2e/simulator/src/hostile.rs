@@ -10,15 +10,17 @@ use weft_config::Bundle;
 use weft_config::statement::{LIFETIME, Statement};
 use weft_model::channel_config::seats;
 use weft_msp::NodeRole;
+use weft_ordering_sim::fixture::Kind;
 use weft_plan::consortium::change::Change;
 use weft_plan::signatures::SignedUpdate;
+use weft_plan::verdict::Commits;
 use weft_protos::board::{self, Stance, Vote};
 use weft_protos::common::Config;
 use weft_report::{Role, Standing};
 use weft_testkit::tx;
 use weft_types::Signer;
 
-use crate::checks::{PATIENCE, RECOVERY, never_forks, verdict_is_true};
+use crate::checks::{PATIENCE, RECOVERY, never_forks};
 use crate::consortium::{Consortium, pick};
 use crate::history::History;
 use crate::misdeeds::{self, Misdeed};
@@ -38,7 +40,7 @@ pub(crate) async fn random(all: &mut Consortium, events: usize) -> Result<(), Vi
         let victim = plot.victim();
         plot.revokes(victim).await?;
         plot.commits(victim).await?;
-        verdict_is_true(plot.all, victim).await?;
+        plot.is_told_so(victim).await?;
     }
     plot.all.remove(hostile);
     let deadline = Instant::now() + RECOVERY;
@@ -66,6 +68,11 @@ impl Plot<'_> {
         let mut others = self.all.members();
         others.retain(|index| *index != self.hostile);
         pick(&mut self.all.rng, &others)
+    }
+
+    /// Stakes may draw the hostile orderer as the leader of several views in a row.
+    fn patience(&self) -> Duration {
+        if matches!(self.all.shape.kind, Kind::Stake) { RECOVERY } else { PATIENCE }
     }
 
     fn bundle(&self) -> Bundle {
@@ -190,7 +197,7 @@ impl Plot<'_> {
         papers.member.revoke(&[user.certificate().clone()]);
         let (msp_id, msp) = (papers.member.msp_id.clone(), papers.member.msp_config());
         papers.manifest.members.get_mut(&msp_id).expect("its own member").msp = msp;
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + self.patience();
         while Instant::now() < deadline {
             self.turn(index).await?;
             let known = self.bundle().msps().deserialize_identity(&user.serialized_identity());
@@ -203,9 +210,22 @@ impl Plot<'_> {
     }
 
     async fn commits(&mut self, index: usize) -> Result<(), Violation> {
-        let commits = self.all.commits(index, PATIENCE).await;
+        let commits = self.all.commits(index, self.patience()).await;
         let harm = || Violation::Harm(self.hostile, format!("nothing commits for company{index}"));
         commits.then_some(()).ok_or_else(harm)
+    }
+
+    /// The verdict of a company whose transactions commit.
+    async fn is_told_so(&self, index: usize) -> Result<(), Violation> {
+        let deadline = Instant::now() + PATIENCE;
+        loop {
+            let verdict = self.all.companies[index].verdict().await;
+            match verdict.commits {
+                Commits::Yes => return Ok(()),
+                _ if Instant::now() < deadline => sleep(PAUSE).await,
+                _ => return Err(Violation::FalseAlarm(index, verdict.sentence())),
+            }
+        }
     }
 
     /// Whether the config has neither of its organizations, and each other company's consenter.
