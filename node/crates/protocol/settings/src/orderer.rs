@@ -350,8 +350,8 @@ pub struct OrdererLimits {
     /// Envelopes of one Broadcast stream in progress; further ones are not read from the
     /// connection. Default 256.
     pub broadcast_in_flight: usize,
-    /// Envelopes a second that Broadcast takes, in equal shares for the identities that send. A faster
-    /// sender waits. Default 0: no limit.
+    /// Envelopes a second that Broadcast takes, in equal shares for the organizations that send, and
+    /// then for their identities. A faster sender waits. Default 0: no limit.
     pub broadcast_rate: u32,
     /// Queue of envelopes to be ordered, for each channel. When it is full, senders get
     /// SERVICE_UNAVAILABLE. Default 10000.
