@@ -13,11 +13,11 @@ use weft_model::manifest::{Manifest, Object};
 use weft_model::{self as model, Network, ObjectId, Problem, Remedy};
 use weft_objects::conditions::Finding;
 use weft_objects::names::{self, annotation, component, label};
+use weft_objects::resources::genesis::block_of;
 use weft_objects::resources::labels::{is_set, label_of};
 use weft_objects::restore::{Phase, Record};
 use weft_settings::AddressOverride;
 
-use super::channel::genesis::block_of;
 use super::report::{self, Managed};
 use super::stores::{Stores, find, select};
 

@@ -26,6 +26,7 @@ use crate::network::{Batch, crypto_of};
 mod adoption;
 mod consenters;
 mod desired;
+mod members;
 mod revocations;
 pub mod seats;
 pub mod shared;
@@ -467,7 +468,7 @@ fn apply_one(
     let edited = |source| ChannelConfigError::Edit { channel: desired.id.clone(), source };
     let done = match edit {
         Edit::AddMember(id) => match desired.members.get(id) {
-            Some(member) => shared::add_member(config, before, id, member),
+            Some(member) => members::add(config, before, id, &member.profile(id)),
             None => Ok(()),
         },
         Edit::RemoveMember(id) => match group_of(before, id) {

@@ -12,6 +12,7 @@ use weft_converge::{Access, NodeRef};
 use weft_model::Channel;
 use weft_model::text::report;
 use weft_objects::names::{self, Group};
+use weft_objects::resources::genesis::block_of;
 use weft_objects::restore::Record;
 use weft_plan::facts::Observation;
 use weft_plan::restore::{ChainEnd, Obstacle, Owner, Restart, check_founding, decide};
@@ -24,7 +25,6 @@ use super::contents::Contents;
 use super::error::BackupError;
 use super::request::Restore;
 use super::signs::Evidence;
-use crate::controllers::channel::genesis::block_of;
 use crate::controllers::endpoints;
 
 /// How a person accepts a loss.

@@ -1,6 +1,5 @@
 //! The genesis block of a channel: made exactly once, kept in a ConfigMap that cannot change.
 
-use bytes::Bytes;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
 use prost::Message;
@@ -11,7 +10,7 @@ use weft_model::NodeKind;
 use weft_model::sharing::{Invitation, Sharing};
 use weft_objects::conditions::{Finding, kind};
 use weft_objects::names::{self, annotation, key, label};
-use weft_objects::resources::genesis as build;
+use weft_objects::resources::genesis::{self as build, block_of};
 use weft_plan::founding::{FoundingError, check_consent, check_hash, spent_consent};
 use weft_protos::common::Block;
 use weft_types::block::config_block_hash;
@@ -185,12 +184,6 @@ async fn given(
         let text = format!("took the genesis block over from ConfigMap {}", map.name_any());
         Ok((read(map, None, sharing)?.block, Note::normal("GenesisAdopted", text)))
     }))
-}
-
-/// The block in a ConfigMap.
-pub fn block_of(map: &ConfigMap) -> Option<Block> {
-    let bytes = map.binary_data.as_ref()?.get(key::GENESIS)?;
-    Block::decode(Bytes::from(bytes.0.clone())).ok()
 }
 
 fn read(map: &ConfigMap, recorded: Option<&str>, sharing: &Sharing) -> Result<Genesis, Finding> {

@@ -14,12 +14,12 @@ use weft_model::channel_config::DesiredOrderer;
 use weft_model::text::report;
 use weft_model::{Network, Ordering};
 use weft_objects::names::{Group, component, genesis, label};
+use weft_objects::resources::genesis::block_of;
 use weft_objects::resources::labels::{self, label_of};
 use weft_protos::common::Block;
 use weft_types::ChannelId;
 use weft_types::seek::Position;
 
-use crate::controllers::channel::genesis as blocks;
 use crate::controllers::context::Context;
 use crate::controllers::endpoints::{self, Orderers};
 use crate::controllers::snapshot::Snapshot;
@@ -144,7 +144,7 @@ fn recorded(
     let suffix = genesis("");
     let named = maps.iter().filter_map(|map| {
         let name = map.name_any().strip_suffix(&suffix)?.to_owned();
-        Some((name, blocks::block_of(map)))
+        Some((name, block_of(map)))
     });
     let is_gone = |name: &str| find(&context.stores.channels, &snapshot.namespace, name).is_none();
     named.filter(|(name, _)| is_gone(name)).collect()

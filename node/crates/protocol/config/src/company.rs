@@ -14,19 +14,18 @@
 //! only its MSP and its addresses, within [`bounds`]. Nobody checks a block that is decided.
 
 pub mod bounds;
+mod part;
 
 use std::collections::BTreeSet;
 
-use prost::Message as _;
-use weft_msp::Principal;
-use weft_protos::common::{ConfigGroup, ConfigPolicy, SignaturePolicyEnvelope};
+use weft_protos::common::ConfigPolicy;
 use weft_types::MspId;
 
 use self::bounds::Excess;
-use crate::{Bundle, Organization, keys};
+use self::part::group_of;
+pub use self::part::{OWNER_POLICY, Part, parts};
+use crate::{Bundle, keys};
 
-/// The name of the policy that names an orderer organization's company.
-pub const OWNER_POLICY: &str = "WeftOwner";
 /// The name of an organization's group follows this in the name of the policy with its seats.
 pub const SEATS_PREFIX: &str = "WeftSeats.";
 
@@ -54,47 +53,6 @@ pub enum Breach {
     Former(MspId),
 }
 
-/// An organization with its group.
-#[derive(Clone, Copy)]
-pub struct Part<'a> {
-    /// The name of the group above.
-    pub section: &'static str,
-    /// The organization.
-    pub org: &'a Organization,
-    /// Its group.
-    pub group: &'a ConfigGroup,
-    /// The number of its anchor peers, or of its orderers' addresses.
-    pub addresses: usize,
-}
-
-/// The parts of all organizations.
-#[must_use]
-pub fn parts(bundle: &Bundle) -> Vec<Part<'_>> {
-    let ordering = bundle.orderer().into_iter().flat_map(|group| group.orgs.values());
-    let ordering = ordering.map(|found| (keys::ORDERER, &found.org, found.endpoints.len()));
-    let members = bundle.application().into_iter().flat_map(|group| group.orgs.values());
-    let members = members.map(|found| (keys::APPLICATION, &found.org, found.anchor_peers.len()));
-    let parts = ordering.chain(members).filter_map(|(section, org, addresses)| {
-        let group = group_of(bundle, section)?.groups.get(&org.name)?;
-        Some(Part { section, org, group, addresses })
-    });
-    parts.collect()
-}
-
-impl Part<'_> {
-    /// Whether both are the same organization's, in the same section.
-    #[must_use]
-    pub fn is(&self, other: &Part<'_>) -> bool {
-        (self.section, &self.org.name) == (other.section, &other.org.name)
-    }
-
-    /// The members that it names as its company. Some may have left.
-    #[must_use]
-    pub fn company(&self) -> Vec<MspId> {
-        self.group.policies.get(OWNER_POLICY).map(named_by).unwrap_or_default()
-    }
-}
-
 /// The name of the policy that says that a member was removed. An MSP id need not be a valid name.
 #[must_use]
 pub fn former_policy(msp_id: &MspId) -> String {
@@ -109,8 +67,15 @@ pub fn is_former(bundle: &Bundle, msp_id: &MspId) -> bool {
     application.is_some_and(|group| group.policies.contains_key(&former_policy(msp_id)))
 }
 
+/// Whether a channel is a consortium's: it has seats. Any other has only Fabric's rules.
+#[must_use]
+pub fn has_records(bundle: &Bundle) -> bool {
+    let mut names = group_of(bundle, keys::ORDERER).into_iter().flat_map(|it| it.policies.keys());
+    names.any(|name| name.starts_with(SEATS_PREFIX))
+}
+
 /// Checks an update from `current` to `next`. `is_signed` says whether its signatures satisfy the policy
-/// at a path. A channel without seats is no consortium, and has only Fabric's rules.
+/// at a path.
 ///
 /// # Errors
 /// The first [`Breach`].
@@ -119,8 +84,7 @@ pub fn check(
     next: &Bundle,
     is_signed: impl Fn(&str) -> bool,
 ) -> Result<(), Breach> {
-    let mut names = group_of(current, keys::ORDERER).into_iter().flat_map(|it| it.policies.keys());
-    if !names.any(|name| name.starts_with(SEATS_PREFIX)) {
+    if !has_records(current) {
         return Ok(());
     }
     let earlier = parts(current);
@@ -184,16 +148,4 @@ fn may_name(
     };
     let [old, new] = [before, after].map(|part| BTreeSet::from_iter(part.company()));
     old.difference(&new).all(|gone| member(gone).is_none()) && new.difference(&old).all(has_signed)
-}
-
-/// The MSP ids of a signature policy's principals.
-fn named_by(policy: &ConfigPolicy) -> Vec<MspId> {
-    let encoded = policy.policy.as_ref().map(|policy| policy.value.clone()).unwrap_or_default();
-    let principals = SignaturePolicyEnvelope::decode(encoded).unwrap_or_default().identities;
-    let principals = principals.iter().filter_map(|named| Principal::decode(named).ok());
-    principals.filter_map(|principal| MspId::new(principal.msp_id()?).ok()).collect()
-}
-
-fn group_of<'a>(bundle: &'a Bundle, section: &str) -> Option<&'a ConfigGroup> {
-    bundle.config().channel_group.as_ref()?.groups.get(section)
 }

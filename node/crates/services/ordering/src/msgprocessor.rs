@@ -28,7 +28,8 @@ use weft_types::{
     Timestamp,
 };
 
-use crate::oversized::{self, MAX_MSP_ENTRIES};
+use crate::oversized;
+pub use crate::oversized::Oversized;
 use crate::protocol::{self, ProtocolError};
 
 /// Path of the policy of writers in maintenance.
@@ -163,11 +164,8 @@ pub enum Rejection {
     #[error(transparent)]
     Record(Breach),
     /// An MSP of a consortium is too long to be read.
-    #[error("an MSP has {found} certificates, units and lists; the limit is {MAX_MSP_ENTRIES}")]
-    OversizedMsp {
-        /// Their number.
-        found: usize,
-    },
+    #[error(transparent)]
+    Oversized(#[from] Oversized),
     /// This version does not run the consensus type of the new configuration.
     #[error("{0}")]
     Protocol(#[source] ProtocolError),

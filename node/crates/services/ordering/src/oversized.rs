@@ -2,21 +2,22 @@
 //! read, and reading verifies up to a hundred signatures for each certificate.
 
 use prost::Message as _;
-use weft_config::company::SEATS_PREFIX;
-use weft_config::{Bundle, keys};
+use weft_config::{Bundle, company, keys};
 use weft_protos::common::ConfigGroup;
 use weft_protos::msp::{FabricMspConfig, MspConfig};
 
-use crate::msgprocessor::Rejection;
-
 /// Twice what the bounds allow in all lists together. A vote cannot raise it.
-pub(crate) const MAX_MSP_ENTRIES: usize = 320;
+const MAX_MSP_ENTRIES: usize = 320;
+
+/// An MSP of a consortium with so many entries is too long to be read.
+#[derive(Debug, thiserror::Error)]
+#[error("an MSP has {0} certificates, units and lists; the limit is {MAX_MSP_ENTRIES}")]
+pub struct Oversized(usize);
 
 /// Checks the MSPs in the root group of a consortium's next config, or of an update's write set.
-pub(crate) fn check(current: &Bundle, next: Option<&ConfigGroup>) -> Result<(), Rejection> {
+pub(crate) fn check(current: &Bundle, next: Option<&ConfigGroup>) -> Result<(), Oversized> {
     let (Some(root), Some(next)) = (&current.config().channel_group, next) else { return Ok(()) };
-    let mut names = root.groups.get(keys::ORDERER).into_iter().flat_map(|it| it.policies.keys());
-    if !names.any(|name| name.starts_with(SEATS_PREFIX)) {
+    if !company::has_records(current) {
         return Ok(());
     }
     for (section, orgs) in &next.groups {
@@ -24,7 +25,7 @@ pub(crate) fn check(current: &Bundle, next: Option<&ConfigGroup>) -> Result<(), 
             let found = entries(org).unwrap_or(0);
             let earlier = || root.groups.get(section)?.groups.get(name).and_then(entries);
             if found > MAX_MSP_ENTRIES && Some(found) > earlier() {
-                return Err(Rejection::OversizedMsp { found });
+                return Err(Oversized(found));
             }
         }
     }
@@ -47,6 +48,7 @@ fn entries(org: &ConfigGroup) -> Option<usize> {
 
 #[cfg(test)]
 mod tests {
+    use weft_config::company::SEATS_PREFIX;
     use weft_config::edit;
     use weft_config::genesis::PolicyRule;
     use weft_testkit::clock::NOW;
@@ -54,7 +56,7 @@ mod tests {
     use weft_types::{ParsedEnvelope, Signer};
 
     use super::*;
-    use crate::msgprocessor::Processor;
+    use crate::msgprocessor::{Processor, Rejection};
 
     #[test]
     fn a_consortium_refuses_a_huge_msp_before_it_reads_a_certificate() {
@@ -77,7 +79,7 @@ mod tests {
             let signer = &network.orderers[0].identity;
             Processor::new(bundle, NOW).config_update(&update, signer, tx::nonce()).unwrap_err()
         };
-        assert!(matches!(refusal(&shared, MAX_MSP_ENTRIES), Rejection::OversizedMsp { .. }));
+        assert!(matches!(refusal(&shared, MAX_MSP_ENTRIES), Rejection::Oversized(Oversized(_))));
         assert!(matches!(refusal(&shared, 1), Rejection::Update(_)));
         assert!(matches!(refusal(&plain, MAX_MSP_ENTRIES), Rejection::Update(_)));
     }

@@ -1,20 +1,17 @@
 //! Changes of what several owners share, each with one purpose. A function takes from the manifest
 //! only the setting that it is about, because the manifest may lag in all others.
 
-use weft_config::company::{self, OWNER_POLICY};
+use weft_config::company::OWNER_POLICY;
 use weft_config::edit::{self, EditError};
 use weft_config::genesis::OrgProfile;
 use weft_config::{Bundle, Consensus as Configured, Endpoint, OrdererConfig};
-use weft_msp::PrincipalRole;
 use weft_protos::common::Config;
 use weft_types::MspId;
 
 use super::seats::{self, ORDERER_GROUP};
-use super::{ChannelConfigError, DesiredChannel, DesiredMember, Edit, apply, consenters};
+use super::{ChannelConfigError, DesiredChannel, Edit, apply, consenters, members};
 use crate::network::Batch;
 use crate::sharing::{NewOrdering, Newcomer};
-
-const APPLICATION_GROUP: &str = "/Channel/Application";
 
 type Changed = Result<Config, ChannelConfigError>;
 
@@ -24,26 +21,14 @@ type Changed = Result<Config, ChannelConfigError>;
 /// [`ChannelConfigError::Edit`] if the config has one of its organizations already.
 pub fn admit(bundle: &Bundle, newcomer: &Newcomer) -> Changed {
     changed(bundle, |config| {
-        add_member(config, bundle, &newcomer.msp_id, &newcomer.member)?;
+        let profile = newcomer.member.profile(&newcomer.msp_id);
+        members::add(config, bundle, &newcomer.msp_id, &profile)?;
         let Some(ordering) = &newcomer.ordering else { return Ok(()) };
         add_ordering(config, ordering, [&newcomer.msp_id])
     })
 }
 
-/// Adds a member. If its id is a former member's, the config then says that this one has returned.
-pub(super) fn add_member(
-    config: &mut Config,
-    before: &Bundle,
-    msp_id: &MspId,
-    member: &DesiredMember,
-) -> Result<(), EditError> {
-    if company::is_former(before, msp_id) {
-        edit::remove_policy(config, APPLICATION_GROUP, &company::former_policy(msp_id))?;
-    }
-    edit::add_application_org(config, &member.profile(msp_id))
-}
-
-/// The config in which a member is a former one. The orderer organizations of its company lose their seats, unless no
+/// The config without a member. The orderer organizations of its company lose their seats, unless no
 /// other consenter would be left. Their consenters leave later, one at a time.
 ///
 /// # Errors
@@ -64,9 +49,7 @@ pub fn remove(bundle: &Bundle, member: &MspId) -> Changed {
         .any(|owner| !goes(owner) && seats::granted(bundle, owner) != Some(0));
     changed(bundle, |config| {
         if let Some(found) = application.and_then(|group| group.org_of(member)) {
-            edit::remove_application_org(config, &found.org.name)?;
-            let former = seats::tally(member, PrincipalRole::Member, 0);
-            edit::set_policy(config, APPLICATION_GROUP, &company::former_policy(member), &former)?;
+            members::dismiss(config, &found.org.name, member)?;
         }
         let ordering = bundle.orderer().into_iter().flat_map(|group| group.orgs.values());
         for found in ordering.filter(|found| has_successor && goes(&found.org.msp_id)) {

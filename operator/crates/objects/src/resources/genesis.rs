@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::ConfigMap;
+use weft_protos::common::Block;
+use weft_protos::ext::decode;
 
 use super::{labels, meta};
 use crate::names::{self, component, key};
@@ -19,4 +21,10 @@ pub fn genesis(channel: &str, namespace: &str, network: &str, block: &[u8]) -> C
         immutable: Some(true),
         ..ConfigMap::default()
     }
+}
+
+/// The block in such a ConfigMap.
+pub fn block_of(map: &ConfigMap) -> Option<Block> {
+    let bytes = map.binary_data.as_ref()?.get(key::GENESIS)?;
+    decode("genesis block", bytes.0.clone().into()).ok()
 }

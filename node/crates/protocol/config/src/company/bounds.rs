@@ -2,7 +2,7 @@
 
 use prost::Message as _;
 
-use super::Part;
+use super::part::Part;
 use crate::Bundle;
 
 /// The most certificates in each list of an MSP. A rollover needs twice the usual one or two.
