@@ -10,7 +10,7 @@ use weft_model::channel_config::{seats, shared};
 use weft_model::membership::{
     AnswerFile, ConsensusOptions, Contract, FileKind, InvitationFile, Terms, fingerprint,
 };
-use weft_model::sharing::ProposalId;
+use weft_model::sharing::{Genesis, ProposalId};
 use weft_model::text::escaped;
 use weft_plan::consortium::change::Change;
 use weft_plan::consortium::{ledger_spec, settings, tolerance};
@@ -171,6 +171,16 @@ fn missing_consent(channel: &OwnChannel) -> Option<String> {
     })
 }
 
+fn missing_hash(view: &ChannelView) -> Option<String> {
+    Genesis::of(&view.channel.spec).hash().is_none().then(|| {
+        format!(
+            "set `genesisHash: \"{}\"` in Channel {}: a network that lost its state then cannot \
+             found a second ledger of this name",
+            view.genesis_hash, view.channel.id
+        )
+    })
+}
+
 async fn admit(
     site: &impl Site,
     answer: &Path,
@@ -200,6 +210,7 @@ async fn admit(
         let warning = "take a new backup after this admission: an earlier one knows no other member, \
                        so its restore cannot fetch the later blocks";
         description.warnings.push(warning.to_owned());
+        description.warnings.extend(missing_hash(&view));
     }
     let orderers = view.bundle.orderer_endpoints();
     let orderers: Vec<String> = orderers.iter().map(|(_, at)| at.to_string()).collect();

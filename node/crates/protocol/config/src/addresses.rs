@@ -28,9 +28,7 @@ impl Bundle {
             let consenter = consenters.iter().find(|consenter| consenter.endpoint == *at);
             let counts = match (lister, consenter) {
                 (None, _) => true,
-                (Some(lister), Some(BftConsenter { msp_id: owner, .. })) => {
-                    lister == owner || !listed.contains(&(Some(owner), at))
-                }
+                (Some(lister), Some(consenter)) => *lister == consenter.msp_id,
                 // A consenter may have another address for clients than for the other consenters.
                 (Some(lister), None) => {
                     let own = consenters.iter().filter(|one| one.msp_id == *lister).count();

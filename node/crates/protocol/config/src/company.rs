@@ -51,6 +51,9 @@ pub enum Breach {
     /// It gives a former member's id to a newcomer.
     #[error("{0} is the id of a former member, and the update does not say that it returns")]
     Former(MspId),
+    /// It lists an organization again, which would vote twice.
+    #[error("{0} would have two groups in one section")]
+    Twice(MspId),
 }
 
 /// The name of the policy that says that a member was removed. An MSP id need not be a valid name.
@@ -88,22 +91,26 @@ pub fn check(
         return Ok(());
     }
     let earlier = parts(current);
-    for after in parts(next) {
+    let all = parts(next);
+    for after in &all {
         let msp_id = &after.org.msp_id;
-        let Some(before) = earlier.iter().find(|before| before.is(&after)) else {
+        let Some(before) = earlier.iter().find(|before| before.is(after)) else {
             if is_former(next, msp_id) {
                 return Err(Breach::Former(msp_id.clone()));
+            }
+            if all.iter().any(|other| after.repeats(other)) {
+                return Err(Breach::Twice(msp_id.clone()));
             }
             continue;
         };
         if before.group == after.group {
             continue;
         }
-        let fixed = fixed_change(before, &after)
-            .or_else(|| (!may_name(current, before, &after, &is_signed)).then_some("the company"));
+        let fixed = fixed_change(before, after)
+            .or_else(|| (!may_name(current, before, after, &is_signed)).then_some("the company"));
         let breach =
             fixed.map(|what| Breach::Fixed { msp_id: msp_id.clone(), what }).or_else(|| {
-                let excess = bounds::excess(current, Some(before), &after)?;
+                let excess = bounds::excess(current, Some(before), after)?;
                 Some(Breach::Bound { msp_id: msp_id.clone(), excess })
             });
         let vote = format!("/{}/{}/{}", keys::CHANNEL, after.section, keys::ADMINS);

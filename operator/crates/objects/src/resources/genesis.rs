@@ -26,5 +26,5 @@ pub fn genesis(channel: &str, namespace: &str, network: &str, block: &[u8]) -> C
 /// The block in such a ConfigMap.
 pub fn block_of(map: &ConfigMap) -> Option<Block> {
     let bytes = map.binary_data.as_ref()?.get(key::GENESIS)?;
-    decode("genesis block", bytes.0.clone().into()).ok()
+    decode("genesis block", bytes.0.clone()).ok()
 }

@@ -243,11 +243,11 @@ fn earlier(
 ) -> RecordedItem {
     let recorded = last.and_then(|last| last.items.get(&setting.name())).cloned();
     if let Setting::Decision { index, .. } = setting {
-        // Without a record, the one step since may have been the way back.
+        // Without a record it may have been withdrawn or undone since. The first config has no past.
         let is_recent = matches!(
             desired.sharing.decisions.get(*index),
             Some(Decision::Admit { at, .. } | Decision::Remove { at, .. })
-                if *at == values.version || (last.is_some() && is_within_one_step(*at, values.version))
+                if (last.is_some() || bundle.sequence() == 0) && is_within_one_step(*at, values.version)
         );
         return recorded.unwrap_or(if is_recent { values.edited() } else { values.unedited() });
     }

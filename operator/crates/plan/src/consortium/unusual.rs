@@ -86,6 +86,15 @@ fn of_part(bundle: &Bundle, part: &Part<'_>, new: &[Part<'_>]) -> Vec<Item> {
              and rights"
         ));
     }
+    if company::parts(bundle).iter().any(|other| part.repeats(other)) {
+        texts.push(format!("{msp_id} would vote once more, as {:?}", org.name));
+    } else if new.iter().filter(|other| other.section == part.section).count() > 1 {
+        texts.push(format!("{msp_id} is one of several newcomers, as {:?}", org.name));
+    }
+    let endorses = (part.section == keys::APPLICATION).then_some(keys::ENDORSEMENT);
+    let standard = [keys::READERS, keys::WRITERS, keys::ADMINS].into_iter().chain(endorses);
+    let missing = standard.filter(|name| !group.policies.contains_key(*name));
+    texts.extend(missing.map(|name| format!("{msp_id} lacks the policy {name}")));
     let policies = group.policies.iter().filter(|(name, _)| *name != OWNER_POLICY);
     for (name, policy) in policies.filter(|(name, policy)| !is_own(part, name, policy)) {
         let rule = policy.policy.as_ref().map(inspect::policy_text).unwrap_or_default();

@@ -44,6 +44,12 @@ impl Part<'_> {
         (self.section, &self.org.name) == (other.section, &other.org.name)
     }
 
+    /// Whether it has the MSP id of another group in its section.
+    #[must_use]
+    pub fn repeats(&self, other: &Part<'_>) -> bool {
+        (self.section, &self.org.msp_id) == (other.section, &other.org.msp_id) && !self.is(other)
+    }
+
     /// The members that it names as its company. Some may have left.
     #[must_use]
     pub fn company(&self) -> Vec<MspId> {

@@ -109,8 +109,8 @@ impl Orderers {
 
 /// The votes of each orderer, and those of a quorum. Only consenters accept a transaction: a newcomer's
 /// orderer is listed before it is one. Where consenters have other addresses for clients than for each
-/// other, every orderer may be one. That takes more than a faulty minority, which could list addresses to
-/// get their votes.
+/// other, every orderer may be one. Not so in a consortium, where a member could list addresses to get
+/// their votes.
 fn votes(
     bundle: &Bundle,
     endpoints: &[ServerEndpoint],
@@ -134,7 +134,8 @@ fn votes(
         }
         let by_number = bft_quorum(config.consenters.len()) as u64;
         let quorum = stake.map_or(by_number, StakeConfig::quorum);
-        if !unlisted.is_empty() && votes.iter().sum::<u64>() < quorum {
+        let lacks_quorum = !unlisted.is_empty() && votes.iter().sum::<u64>() < quorum;
+        if lacks_quorum && !weft_config::company::has_records(bundle) {
             return None;
         }
         for (msp_id, weight) in unlisted {

@@ -1,9 +1,9 @@
 //! One of four companies on BFT misbehaves, or returns to an older state.
 
-use weft_config::company::OWNER_POLICY;
 use weft_config::company::bounds::{self, MAX_CERTIFICATES, MAX_DEFINITION_BYTES, MAX_ENTRIES};
+use weft_config::company::{self, Breach, OWNER_POLICY};
 use weft_config::genesis::PolicyRule;
-use weft_config::{AnchorPeer, edit};
+use weft_config::{AnchorPeer, Bundle, edit};
 use weft_model::channel_config::{self, Edit, seats, shared};
 use weft_model::sharing::Decision;
 use weft_msp::PrincipalRole;
@@ -60,6 +60,37 @@ fn policy(group: &'static str, name: &'static str, rule: &str) -> impl FnOnce(&m
 fn own_group(config: &mut Config) -> &mut ConfigGroup {
     let root = config.channel_group.as_mut().unwrap();
     root.groups.get_mut("Application").unwrap().groups.get_mut("Org3MSP").unwrap()
+}
+
+fn votes_twice(config: &mut Config) {
+    let mut copy = own_group(config).clone();
+    copy.version = 0;
+    copy.values.values_mut().for_each(|value| value.version = 0);
+    let root = config.channel_group.as_mut().unwrap();
+    root.groups.get_mut("Application").unwrap().groups.insert("Copy".to_owned(), copy);
+}
+
+#[test]
+fn no_vote_gives_a_company_a_second_group() {
+    let world = four();
+    let twice =
+        Bundle::new(world.bundle.channel_id().clone(), edited(&world, votes_twice)).unwrap();
+    let refusal = company::check(&world.bundle, &twice, |_| true);
+    assert_eq!(refusal, Err(Breach::Twice(world.owners[HOSTILE].id().clone())));
+}
+
+#[test]
+fn a_restore_does_not_propose_a_withdrawn_removal_again() {
+    let mut world = World::of(4, Engine::Bft);
+    world.remove(0, 3);
+    let proposal = first_open(&mut world);
+    let backup = world.owners[0].clone();
+    world.reject(0, proposal.id());
+    world.settle();
+    world.owners[0] = backup;
+    world.owners[0].record = None;
+    world.settle();
+    assert!(world.owners[1].open.is_empty());
 }
 
 #[test]
@@ -182,6 +213,11 @@ fn an_admission_that_gives_the_sponsor_a_vote_needs_consent_to_that_item() {
         policy("/Channel/Orderer/Orderer4MSP", OWNER_POLICY, "OR('Org3MSP.admin')")(config);
     };
     assert_eq!(items(takes_seat), 1);
+    assert_eq!(
+        items(|it| edit::remove_policy(it, "/Channel/Application/Org4MSP", "Admins").unwrap()),
+        1
+    );
+    assert_eq!(items(votes_twice), 2);
 
     let mut altered = standard.clone();
     takes_vote(&mut altered);
