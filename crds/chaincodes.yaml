@@ -698,6 +698,26 @@ spec:
                   adopted:
                     description: Whether the channel is older than the manifest.
                     type: boolean
+                  approvals:
+                    additionalProperties:
+                      description: How long an approval counts.
+                      properties:
+                        expires:
+                          description: When it ends, in seconds since 1970; 0 if it is older than the record.
+                          format: int64
+                          type: integer
+                        lines:
+                          description: The most decisions that have named it at once. One more renews it.
+                          format: int64
+                          maximum: 4294967295.0
+                          minimum: 0.0
+                          type: integer
+                      required:
+                      - expires
+                      - lines
+                      type: object
+                    description: The ids that `approve` has named.
+                    type: object
                   items:
                     additionalProperties:
                       description: One shared setting in a record.

@@ -115,6 +115,15 @@ spec:
                     One decision of this owner. `weft proposal` and `weft member` add them. Set one of `approve`,
                     `reject`, `admit`, `remove` and `carry`.
                   properties:
+                    accept:
+                      description: |-
+                        The ids of the items by which an admission differs from a standard one, as `weft proposal show`
+                        prints them. This owner signs an admission only if each of its items is accepted.
+                      items:
+                        pattern: ^[a-z2-7]{32}$
+                        type: string
+                      maxItems: 64
+                      type: array
                     admit:
                       description: Proposes to admit the newcomer who wrote this answer. Needs `at`.
                       maxLength: 200000
@@ -169,6 +178,14 @@ spec:
                 enum:
                 - Retain
                 - Delete
+                type: string
+              genesisHash:
+                description: |-
+                  The hash of the genesis block's header says that this ledger exists and is shared: it is never
+                  founded again, and no other is used. `new` consents to founding a ledger, which a channel with
+                  external members needs.
+                nullable: true
+                pattern: ^(new|[0-9a-f]{64})$
                 type: string
               initialCapability:
                 description: |-
@@ -405,6 +422,13 @@ spec:
                       items:
                         type: string
                       type: array
+                    awaitedCompanies:
+                      description: |-
+                        The companies of the awaited organizations, each by the MSP id of its first member. Absent where
+                        each awaited organization is a company.
+                      items:
+                        type: string
+                      type: array
                     chaincode:
                       description: The chaincode that it defines; absent for a change of the config.
                       nullable: true
@@ -420,6 +444,13 @@ spec:
                       type: string
                     needed:
                       description: How many of those have to sign at least; absent if it takes all of them.
+                      format: int64
+                      maximum: 4294967295.0
+                      minimum: 0.0
+                      nullable: true
+                      type: integer
+                    neededCompanies:
+                      description: How many of those companies can be enough; absent if it takes all of them.
                       format: int64
                       maximum: 4294967295.0
                       minimum: 0.0
@@ -453,6 +484,26 @@ spec:
                   adopted:
                     description: Whether the channel is older than the manifest.
                     type: boolean
+                  approvals:
+                    additionalProperties:
+                      description: How long an approval counts.
+                      properties:
+                        expires:
+                          description: When it ends, in seconds since 1970; 0 if it is older than the record.
+                          format: int64
+                          type: integer
+                        lines:
+                          description: The most decisions that have named it at once. One more renews it.
+                          format: int64
+                          maximum: 4294967295.0
+                          minimum: 0.0
+                          type: integer
+                      required:
+                      - expires
+                      - lines
+                      type: object
+                    description: The ids that `approve` has named.
+                    type: object
                   items:
                     additionalProperties:
                       description: One shared setting in a record.

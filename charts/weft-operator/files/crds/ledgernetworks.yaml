@@ -580,7 +580,6 @@ spec:
                     viewChangeResendInterval: 2s
                     viewChangeTimeout: 10s
                   ca: {}
-                  consensus: Raft
                   mspId: OrdererMSP
                   node: {}
                   paxos:
@@ -889,8 +888,7 @@ spec:
                         type: object
                     type: object
                   consensus:
-                    default: Raft
-                    description: How the orderers agree. Paxos and ProofOfWork are for learning and comparing.
+                    description: How the orderers agree on the order of transactions.
                     enum:
                     - Solo
                     - Raft
@@ -899,6 +897,7 @@ spec:
                     - Kafka
                     - Paxos
                     - ProofOfWork
+                    nullable: true
                     type: string
                   external:
                     description: Set where another owner runs the orderers, and its bundle is here. For clusters only.
@@ -1617,26 +1616,26 @@ spec:
                 type: object
                 x-kubernetes-validations:
                 - message: 'Solo runs with exactly one orderer: set replicas to 1 or consensus to Raft'
-                  rule: self.consensus != 'Solo' || self.replicas <= 1
+                  rule: '!has(self.consensus) || self.consensus != ''Solo'' || self.replicas <= 1'
                 - message: 'BFT needs four orderers or more, of which one may fail or lie: set replicas to 4'
-                  rule: self.consensus != 'BFT' || self.replicas >= 4 || self.replicas == 0 || (has(self.shared) && self.shared)
+                  rule: '!has(self.consensus) || self.consensus != ''BFT'' || self.replicas >= 4 || self.replicas == 0 || (has(self.shared) && self.shared)'
                 - message: 'ProofOfStake needs four orderers or more, of which one may fail or lie: set replicas to 4'
-                  rule: self.consensus != 'ProofOfStake' || self.replicas >= 4 || self.replicas == 0 || (has(self.shared) && self.shared)
+                  rule: '!has(self.consensus) || self.consensus != ''ProofOfStake'' || self.replicas >= 4 || self.replicas == 0 || (has(self.shared) && self.shared)'
                 - message: kafka must be set if consensus is Kafka, and only then
-                  rule: (self.consensus == 'Kafka') == has(self.kafka)
+                  rule: (has(self.consensus) && self.consensus == 'Kafka') == has(self.kafka)
                 - message: replicas must be at least 1, unless external or shared is set
                   rule: self.replicas > 0 || has(self.external) || (has(self.shared) && self.shared)
                 - message: 'an external ordering service runs its own orderers: set replicas to 0, or set shared'
                   rule: '!has(self.external) || self.replicas == 0 || (has(self.external.handOver) && self.external.handOver) || (has(self.shared) && self.shared)'
                 - message: 'only Raft, BFT and ProofOfStake can have consenters of several owners: leave out shared, or set replicas to 0'
-                  rule: '!(has(self.shared) && self.shared) || self.replicas == 0 || self.consensus in [''Raft'', ''BFT'', ''ProofOfStake'']'
+                  rule: '!(has(self.shared) && self.shared) || self.replicas == 0 || !has(self.consensus) || self.consensus in [''Raft'', ''BFT'', ''ProofOfStake'']'
                 - message: 'a hand-over leaves no consenter here: leave out shared or external.handOver'
                   rule: '!(has(self.shared) && self.shared) || !has(self.external) || !(has(self.external.handOver) && self.external.handOver)'
                 - message: 'each owner''s orderers need an MSP id of their own: set mspId to another than external.mspId'
                   rule: '!(has(self.shared) && self.shared) || !has(self.external) || self.external.mspId != self.mspId'
                 - fieldPath: .consensus
                   message: the consensus type can change only between BFT and ProofOfStake
-                  rule: self.consensus == oldSelf.consensus || [self.consensus, oldSelf.consensus].all(one, one in ['BFT', 'ProofOfStake']) || (has(oldSelf.external) && oldSelf.replicas == 0 && !(has(oldSelf.shared) && oldSelf.shared))
+                  rule: '!has(self.consensus) || !has(oldSelf.consensus) || self.consensus == oldSelf.consensus || [self.consensus, oldSelf.consensus].all(one, one in [''BFT'', ''ProofOfStake'']) || (has(oldSelf.external) && oldSelf.replicas == 0 && !(has(oldSelf.shared) && oldSelf.shared))'
                 - fieldPath: .mspId
                   message: an MSP id cannot change
                   rule: self.mspId == oldSelf.mspId || (has(oldSelf.external) && oldSelf.replicas == 0 && !(has(oldSelf.shared) && oldSelf.shared))
@@ -1891,6 +1890,11 @@ spec:
                   - type
                   type: object
                 type: array
+              consensus:
+                description: The consensus type, once the network has a channel. A spec that names none keeps this one.
+                maxLength: 63
+                nullable: true
+                type: string
               endpoints:
                 additionalProperties:
                   type: string
@@ -1954,6 +1958,8 @@ spec:
         x-kubernetes-validations:
         - message: the name must start with a letter and have at most 40 of a-z, 0-9 and inner dashes
           rule: self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$') && size(self.metadata.name) <= 40
+        - message: the consensus type can change only between BFT and ProofOfStake, and status.consensus has the present one
+          rule: has(oldSelf.spec.ordering.consensus) || !has(self.spec.ordering.consensus) || !has(oldSelf.status) || !has(oldSelf.status.consensus) || self.spec.ordering.consensus == oldSelf.status.consensus || [self.spec.ordering.consensus, oldSelf.status.consensus].all(one, one in ['BFT', 'ProofOfStake'])
     served: true
     storage: true
     subresources:
