@@ -243,6 +243,8 @@ verify-programs: test-programs
 	python3 .ci/surface $(BIN)
 	e2e/bench/calls $(BIN)
 	$(BESIDE) e2e/bench/instructions $(BIN)/weft-instructions
+	@# `make run` builds this crate without its feature `kube`, which the tests' build turns on.
+	$(BESIDE) cargo check --locked --quiet -p weft-api
 	$(BESIDE) $(CLIPPY)
 	$(BESIDE) python3 .ci/surface/doc_lints.py
 
