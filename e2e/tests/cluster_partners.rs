@@ -192,6 +192,12 @@ async fn awaited(namespace: &Namespace, msp_id: &str) -> String {
     namespace.until("a proposal that waits here", read).await.unwrap()
 }
 
+/// Decides on the partner's removal, which a manifest alone never proposes.
+async fn remove_partner(host: &Namespace, staying: &[&str]) {
+    members(host, staying).await;
+    host.shell().unwrap().run("kubectl weft member remove PartnerMSP --yes").unwrap();
+}
+
 /// The host goes on, and the partner neither writes nor reads what comes later.
 async fn is_out(host: &Namespace, partner: &Namespace) {
     host.wait_all_ready(READY).await.unwrap();
@@ -242,7 +248,7 @@ async fn a_partner_in_another_cluster_joins_signs_and_leaves() {
     }
     partner.put("partner", "second").await.unwrap();
 
-    members(&host, &["org1"]).await;
+    remove_partner(&host, &["org1"]).await;
     let (name, changes) = carry(&host, &partner).await;
     assert!(changes.contains("PartnerMSP"), "{changes}");
     let uid = partner.get("ChannelUpdate", &name).await.unwrap()["metadata"]["uid"].clone();
@@ -332,6 +338,9 @@ async fn a_partner_behind_a_border_is_expelled() {
     }
     join(&host, &["org1", "org2"], &partner, PARTNER).await;
     members(&host, &["org1", "org2"]).await;
+    host.wait_reason("Channel", CHANNEL, "ManifestCurrent", "Behind").await.unwrap();
+    partner.put("partner", "still").await.unwrap();
+    remove_partner(&host, &["org1", "org2"]).await;
     is_out(&host, &partner).await;
 }
 
