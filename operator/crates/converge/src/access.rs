@@ -9,8 +9,9 @@ use tokio::time::{Instant, timeout};
 use weft_client::{Board, ClientError, Connection, Copies, Orderer, Participation, Peer};
 use weft_config::{Bundle, Endpoint};
 use weft_crypto::{Certificate, Digest};
+use weft_model::NodeKind;
+use weft_model::channel_config::seats;
 use weft_model::sharing::Invitation;
-use weft_model::{NodeKind, channel_config};
 use weft_rpc::tls::RootSet;
 use weft_settings::AddressOverride;
 use weft_types::{MspId, Timestamp};
@@ -49,9 +50,15 @@ impl Owners {
             self.of_cas.entry(ca.fingerprint()).or_default().insert(owner.clone());
         }
         let listed = bundle.orderer_endpoints().into_iter().map(|(_, at)| at.clone());
-        for at in listed.chain(channel_config::consenters(bundle)) {
-            let owners = bundle.orderer_owners(&at).into_iter().cloned();
-            self.of_orderers.entry(at.clone()).or_default().extend(owners);
+        let consenters = seats::consenters(bundle);
+        for at in listed.chain(consenters.iter().map(|consenter| consenter.endpoint.clone())) {
+            // A successor also lists the consenters that it has yet to replace.
+            let consenter = consenters.iter().find(|consenter| consenter.endpoint == at);
+            let owners = match consenter.and_then(|consenter| consenter.owner.as_ref()) {
+                Some(owner) => vec![owner],
+                None => bundle.orderer_owners(&at),
+            };
+            self.of_orderers.entry(at).or_default().extend(owners.into_iter().cloned());
         }
     }
 
@@ -474,18 +481,20 @@ mod tests {
         let network = Network::new(2, 1);
         let address = network.orderers[0].endpoint.clone();
         let rival = Org::new("RivalMSP");
-        let mut profile = network.bft_profile("supply");
-        let claim = OrgProfile::ordering(&rival.msp_id, rival.msp_config(), vec![address.clone()]);
-        profile.orderer.orgs.push(claim);
-        let ca = |org: &Org| org.tls_ca.certificate().clone();
-        let (own, partner) = (network.org(1), network.org(2));
-        let access = Access::default()
-            .with_organization("own", own.msp_id.clone(), vec![ca(own)], None)
-            .trusting("own", &weft_testkit::network::bundle(&profile));
+        for mut profile in [network.bft_profile("supply"), network.profile("supply")] {
+            let claim =
+                OrgProfile::ordering(&rival.msp_id, rival.msp_config(), vec![address.clone()]);
+            profile.orderer.orgs.push(claim);
+            let ca = |org: &Org| org.tls_ca.certificate().clone();
+            let (own, partner) = (network.org(1), network.org(2));
+            let access = Access::default()
+                .with_organization("own", own.msp_id.clone(), vec![ca(own)], None)
+                .trusting("own", &weft_testkit::network::bundle(&profile));
 
-        let orderer = access.elsewhere(address.clone(), rival.msp_id.clone());
-        assert_eq!(access.roots(&orderer), [ca(&network.orderer_org)]);
-        let peer = access.elsewhere_as(NodeKind::Peer, address, partner.msp_id.clone());
-        assert_eq!(access.roots(&peer), [ca(partner)]);
+            let orderer = access.elsewhere(address.clone(), rival.msp_id.clone());
+            assert_eq!(access.roots(&orderer), [ca(&network.orderer_org)]);
+            let peer = access.elsewhere_as(NodeKind::Peer, address.clone(), partner.msp_id.clone());
+            assert_eq!(access.roots(&peer), [ca(partner)]);
+        }
     }
 }
