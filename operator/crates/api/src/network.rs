@@ -208,6 +208,14 @@ pub struct ExternalOrdering {
     pub hand_over: bool,
 }
 
+#[cfg(feature = "kube")]
+impl LedgerNetworkStatus {
+    /// The recorded consensus type; `None` also for one that only a newer version knows.
+    pub fn consensus_type(&self) -> Option<ConsensusType> {
+        serde_json::from_value(self.consensus.clone()?.into()).ok()
+    }
+}
+
 impl OrderingSpec {
     /// The type that it names, or that of a new network.
     pub fn consensus_type(&self) -> ConsensusType {

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::channel::Channel;
 use crate::consortium::{ManifestRecord, ProposalStatus};
-use crate::network::ConsensusType;
 use crate::rules::numbers;
 use crate::shared::CryptoSuite;
 
@@ -73,13 +72,6 @@ pub struct LedgerNetworkStatus {
     #[serde(flatten)]
     #[schemars(skip)]
     pub newer: BTreeMap<String, serde_json::Value>,
-}
-
-impl LedgerNetworkStatus {
-    /// The recorded consensus type; `None` also for one that only a newer version knows.
-    pub fn consensus_type(&self) -> Option<ConsensusType> {
-        serde_json::from_value(self.consensus.clone()?.into()).ok()
-    }
 }
 
 /// The last observed state of an organization.
