@@ -23,6 +23,8 @@ use crate::{
     x509,
 };
 
+pub use crate::usage::{ExtendedKeyUsage, KeyUsage};
+
 /// A certificate could not be read, or its signature does not match its issuer.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CertificateError {
@@ -85,30 +87,6 @@ pub enum CertificateError {
     },
 }
 
-/// The permitted uses of a key (RFC 5280, 4.2.1.3) that Weft checks.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct KeyUsage {
-    /// Signing other than of certificates and revocation lists.
-    pub digital_signature: bool,
-    /// Enciphering of keys.
-    pub key_encipherment: bool,
-    /// Signing of certificates.
-    pub cert_sign: bool,
-    /// Signing of revocation lists.
-    pub crl_sign: bool,
-}
-
-/// The permitted purposes of a certificate (RFC 5280, 4.2.1.12) that Weft checks.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ExtendedKeyUsage {
-    /// Any purpose.
-    pub any: bool,
-    /// The server of a TLS connection.
-    pub server_auth: bool,
-    /// The client of a TLS connection.
-    pub client_auth: bool,
-}
-
 /// An X.509 certificate, parsed once and shared by its clones. Equality is of the DER bytes.
 #[derive(Clone)]
 pub struct Certificate(Arc<Inner>);
@@ -164,8 +142,16 @@ impl Certificate {
     /// # Errors
     /// [`CertificateError`] when there is none or it is no certificate.
     pub fn from_channel_pem(bytes: &[u8]) -> Result<Self, CertificateError> {
-        let missing = CertificateError::Pem(PemError::Missing { label: pem::CERTIFICATE });
-        Self::from_der(&pem::Leading::of(bytes).ok_or(missing)?.contents)
+        let read = || {
+            let missing = CertificateError::Pem(PemError::Missing { label: pem::CERTIFICATE });
+            Self::from_der(&pem::Leading::of(bytes).ok_or(missing)?.contents)
+        };
+        #[cfg(feature = "seeded")]
+        let read = || {
+            thread_local!(static READ: crate::seeded::Results<Certificate> = Default::default());
+            crate::seeded::once(&READ, &[bytes], read)
+        };
+        read()
     }
 
     /// Reads all `CERTIFICATE` blocks of `text`, in order; none is an empty list.

@@ -33,6 +33,7 @@ pub mod seeded;
 mod signer;
 pub mod suite;
 pub mod time;
+mod usage;
 mod x509;
 
 pub use algorithm::{KeyAlgorithm, sm2};

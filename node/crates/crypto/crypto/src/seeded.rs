@@ -1,9 +1,18 @@
 //! Keys, nonces and signatures of P-256 that follow from a seed, so that a simulation repeats exactly.
 //! They are no secrets.
+//!
+//! All nodes and owners of a simulation share one thread, and read the same certificates and signatures.
+//! So the thread keeps the results of those pure functions while it has its seed.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
+use std::collections::HashMap;
+use std::thread::LocalKey;
 
+use crate::digest::Digest;
 use crate::hash::sha256;
+
+/// A seed, and the successes of one function under it, by the hash of the arguments.
+pub(crate) type Results<T> = RefCell<(u64, HashMap<Digest, T>)>;
 
 thread_local! {
     /// The seed, and the number of blocks that were drawn.
@@ -37,4 +46,48 @@ pub(crate) fn bytes<const N: usize>() -> Option<[u8; N]> {
     }
     STATE.set(Some((seed, drawn)));
     Some(out)
+}
+
+/// The result of `compute`, which must depend on `arguments` alone. Under a seed, a success is computed once.
+pub(crate) fn once<T: Clone, E>(
+    results: &'static LocalKey<Results<T>>,
+    arguments: &[&[u8]],
+    compute: impl FnOnce() -> Result<T, E>,
+) -> Result<T, E> {
+    let Some((seed, _)) = STATE.get() else { return compute() };
+    let hashes = Vec::from_iter(arguments.iter().flat_map(|part| *sha256(part).as_bytes()));
+    let key = sha256(&hashes);
+    results.with_borrow_mut(|(owner, known)| {
+        if std::mem::replace(owner, seed) != seed {
+            known.clear();
+        }
+        if let Some(result) = known.get(&key) {
+            return Ok(result.clone());
+        }
+        compute().inspect(|result| _ = known.insert(key, result.clone()))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    thread_local! {
+        static NUMBERS: Results<u8> = Results::default();
+    }
+
+    #[test]
+    fn only_a_success_is_kept_and_only_for_its_arguments_and_seed() {
+        let call = |arguments: [&str; 2], result: Result<u8, ()>| {
+            once(&NUMBERS, &arguments.map(str::as_bytes), || result)
+        };
+        with_seed(1, || {
+            assert_eq!(call(["a", "b"], Err(())), Err(()));
+            assert_eq!(call(["a", "b"], Ok(1)), Ok(1));
+            assert_eq!(call(["a", "b"], Ok(2)), Ok(1));
+            assert_eq!(call(["ab", ""], Ok(3)), Ok(3));
+        });
+        assert_eq!(call(["a", "b"], Ok(4)), Ok(4));
+        assert_eq!(with_seed(2, || call(["a", "b"], Ok(5))), Ok(5));
+    }
 }

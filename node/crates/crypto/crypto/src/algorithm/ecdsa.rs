@@ -113,7 +113,12 @@ impl Signer for Private {
             // aws-lc takes no nonce from outside; these are the nonces of RFC 6979.
             #[cfg(feature = "seeded")]
             (Curve::P256, Scheme::EcdsaSha256) if crate::seeded::is_on() => {
-                let key = p256::ecdsa::SigningKey::from_slice(self.scalar()?.as_ref());
+                use crate::seeded::{Results, once};
+                use p256::ecdsa::SigningKey;
+                thread_local!(static KEYS: Results<SigningKey> = Results::default());
+                let scalar = self.scalar()?;
+                let key =
+                    once(&KEYS, &[scalar.as_ref()], || SigningKey::from_slice(scalar.as_ref()));
                 let signature = key.and_then(|key| key.sign_prehash(&scheme.input(message)));
                 let signature: p256::ecdsa::Signature = signature.map_err(|_| SignError::Failed)?;
                 Ok(signature.to_der().as_bytes().to_vec())
@@ -157,6 +162,31 @@ struct Public {
 }
 
 impl Public {
+    fn check(
+        &self,
+        scheme: Scheme,
+        message: &[u8],
+        signature: &[u8],
+        malleability: Malleability,
+    ) -> Result<(), SignatureError> {
+        if scheme == Scheme::EcdsaSha256 && self.table_accepts(message, signature) {
+            return Ok(());
+        }
+        if self.curve.lowered(signature)?.is_some() && malleability == Malleability::Refuse {
+            return Err(SignatureError::HighS);
+        }
+        let verified = match scheme {
+            Scheme::EcdsaSha256 => self.sha256.verify_sig(message, signature),
+            Scheme::EcdsaSha384 => {
+                UnparsedPublicKey::new(self.sha384, &self.point).verify(message, signature)
+            }
+            Scheme::Ed25519 | Scheme::Sm2Sm3 | Scheme::Rsa(_) => {
+                return Err(SignatureError::Mismatch);
+            }
+        };
+        verified.map_err(|_| SignatureError::Mismatch)
+    }
+
     /// Whether the key's table shows this to be a valid signature with SHA-256 and a low s.
     fn table_accepts(&self, message: &[u8], der: &[u8]) -> bool {
         let Some(key) = &self.tabled else { return false };
@@ -180,22 +210,14 @@ impl Verifier for Public {
         signature: &[u8],
         malleability: Malleability,
     ) -> Result<(), SignatureError> {
-        if scheme == Scheme::EcdsaSha256 && self.table_accepts(message, signature) {
-            return Ok(());
+        #[cfg(feature = "seeded")]
+        if scheme == Scheme::EcdsaSha256 {
+            thread_local!(static VALID: crate::seeded::Results<()> = Default::default());
+            let arguments = [&self.point, message, signature, &[malleability as u8]];
+            let check = || self.check(scheme, message, signature, malleability);
+            return crate::seeded::once(&VALID, &arguments, check);
         }
-        if self.curve.lowered(signature)?.is_some() && malleability == Malleability::Refuse {
-            return Err(SignatureError::HighS);
-        }
-        let verified = match scheme {
-            Scheme::EcdsaSha256 => self.sha256.verify_sig(message, signature),
-            Scheme::EcdsaSha384 => {
-                UnparsedPublicKey::new(self.sha384, &self.point).verify(message, signature)
-            }
-            Scheme::Ed25519 | Scheme::Sm2Sm3 | Scheme::Rsa(_) => {
-                return Err(SignatureError::Mismatch);
-            }
-        };
-        verified.map_err(|_| SignatureError::Mismatch)
+        self.check(scheme, message, signature, malleability)
     }
 
     fn for_table(&self, signature: &[u8]) -> Option<(&EcdsaKey, p256::ecdsa::Signature)> {
