@@ -44,10 +44,9 @@ struct Owners {
 }
 
 impl Owners {
-    fn learn(&mut self, bundle: &Bundle) {
-        for (owner, pem) in bundle.tls_cas() {
-            let Ok(ca) = Certificate::from_channel_pem(pem) else { continue };
-            self.of_cas.entry(ca.fingerprint()).or_default().insert(owner.clone());
+    fn learn(&mut self, bundle: &Bundle, cas: &[(&MspId, Certificate)]) {
+        for (owner, ca) in cas {
+            self.of_cas.entry(ca.fingerprint()).or_default().insert((*owner).clone());
         }
         let listed = bundle.orderer_endpoints().into_iter().map(|(_, at)| at.clone());
         let consenters = seats::consenters(bundle);
@@ -197,23 +196,19 @@ impl Access {
     /// needs a certificate from a CA of its own organization.
     #[must_use]
     pub fn trusting(&self, organization: &str, bundle: &Bundle) -> Access {
-        let roots = |orgs: Vec<&weft_config::Organization>| -> Vec<Certificate> {
-            let pems =
-                orgs.iter().flat_map(|org| [org.tls_root_certs(), org.tls_intermediate_certs()]);
-            let cas = pems.flatten().filter_map(|pem| Certificate::from_channel_pem(pem).ok());
-            // One member's CA that TLS cannot use would fail the connections to all members.
-            cas.filter(|ca| RootSet::is_usable(&ca.der().to_vec().into())).collect()
+        let read = |(owner, pem): (_, &_)| Some((owner, Certificate::from_channel_pem(pem).ok()?));
+        let pems = bundle.tls_cas().into_iter().map(|(owner, pem)| (owner, &pem[..]));
+        let mut cas: Vec<(&MspId, Certificate)> = pems.filter_map(read).collect();
+        // One member's CA that TLS cannot use would fail the connections to all members.
+        cas.retain(|(_, ca)| RootSet::is_usable(&ca.der().into()));
+        let roots = |is_listed: &dyn Fn(&MspId) -> bool| {
+            cas.iter().filter(|(owner, _)| is_listed(owner)).map(|(_, ca)| ca.clone()).collect()
         };
-        let ordering = bundle.orderer().into_iter().flat_map(|group| group.orgs.values());
-        let members = bundle.application().into_iter().flat_map(|group| group.orgs.values());
-        let mut access =
-            self.asking_elsewhere(organization, roots(ordering.map(|found| &found.org).collect()));
-        access.ask_as(
-            PEERS_ELSEWHERE,
-            organization,
-            roots(members.map(|found| &found.org).collect()),
-        );
-        access.owners.learn(bundle);
+        let orders = |id: &MspId| bundle.orderer().is_some_and(|it| it.org_of(id).is_some());
+        let is_member = |id: &MspId| bundle.application().is_some_and(|it| it.org_of(id).is_some());
+        let mut access = self.asking_elsewhere(organization, roots(&orders));
+        access.ask_as(PEERS_ELSEWHERE, organization, roots(&is_member));
+        access.owners.learn(bundle, &cas);
         access
     }
 
