@@ -38,6 +38,7 @@ impl Throttle {
         if self.rate == 0 {
             return Duration::ZERO;
         }
+        let organization = Holder::signer(sender);
         let mut senders = self.senders.lock();
         if senders.swept.is_none_or(|swept| now >= swept + BURST) {
             senders.used_until.retain(|_, identities| {
@@ -46,7 +47,6 @@ impl Throttle {
             });
             senders.swept = Some(now);
         }
-        let organization = Holder::signer(sender);
         let mut identities = senders.used_until.remove(&organization).unwrap_or_default();
         let earlier = identities.remove_entry(sender);
         // A copy, because the sender's bytes would keep its whole envelope.
