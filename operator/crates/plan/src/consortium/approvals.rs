@@ -91,6 +91,9 @@ pub(super) fn answers(
     };
     let written: BTreeMap<ProposalId, Answer> = decisions.iter().filter_map(answer).collect();
     let mut all = written.clone();
+    // A statement's serial is its time in microseconds.
+    let said_at = latest.map_or(0, |statement| statement.body().serial / 1_000_000);
+    let end_if_approved_then = (said_at + PROPOSAL_LIFETIME.as_secs()).cast_signed();
     for vote in latest.iter().flat_map(|statement| &statement.body().votes) {
         let said = match (vote.stance(), vote.expires) {
             // Statements of 0.2.0 name no end.
@@ -104,9 +107,11 @@ pub(super) fn answers(
         // The statement may be older than a decision on the id that the change had then.
         let ids = [change.id().clone(), ProposalId::of(&steps.encode_to_vec())];
         let since = ids.iter().find_map(|id| written.get(id)).copied();
-        // A manifest that lacks the rejection is older than it, as after a revert.
-        let is_older = said == Answer::Rejected
-            && !ids.iter().any(|id| decisions.contains(&Decision::Reject(id.clone())));
+        // A manifest that lacks the rejection is older than it, as after a revert. So is an approval that
+        // was recorded before the statement was made, as after a restore.
+        let lacks_it = !ids.iter().any(|id| decisions.contains(&Decision::Reject(id.clone())));
+        let is_earlier = matches!(since, Some(Answer::Until(end)) if end < end_if_approved_then);
+        let is_older = said == Answer::Rejected && (lacks_it || is_earlier);
         all.insert(change.id().clone(), since.filter(|_| !is_older).unwrap_or(said));
     }
     all.retain(|_, answer| *answer == Answer::Rejected || answer.expires() > now.seconds());

@@ -269,6 +269,27 @@ fn a_rejection_outlasts_the_approval_in_a_restored_manifest() {
 }
 
 #[test]
+fn a_second_rejection_outlasts_a_restore_too() {
+    let mut world = World::of(4, Engine::Bft);
+    world.set_batch(0, 7);
+    let proposal = first_open(&mut world);
+    world.reject(1, proposal.id());
+    world.approve(1, &proposal);
+    world.settle();
+    let backup = world.owners[1].clone();
+    world.now = world.now.saturating_add(std::time::Duration::from_secs(60));
+    world.reject(1, proposal.id());
+    world.settle();
+    world.owners[1] = backup;
+    world.approve(2, &proposal);
+    world.settle();
+    assert_ne!(world.batch(), 7);
+    world.approve(1, &proposal);
+    world.settle();
+    assert_eq!(world.batch(), 7);
+}
+
+#[test]
 fn an_approval_expires_although_its_proposal_stays_open() {
     let mut world = four();
     let timeout = std::time::Duration::from_secs(9);
