@@ -358,6 +358,19 @@ async fn the_first_admission_waits_for_a_manifest_that_keeps_the_ledger_from_a_f
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_first_admission_names_the_ledger_in_the_founders_file() {
+    let (founder, _newcomer, answer) =
+        invite(without_contract(FOUNDER), without_contract(NEWCOMER));
+    founder.run(&format!("member admit {answer}"));
+    founder.run("down");
+    fs::remove_dir_all(founder.0.dir()).unwrap();
+    let file = founder.file("network.yaml").display().to_string();
+    let output = founder.0.weft(&["up", "--detach", "-f", &file]).unwrap();
+    let said = String::from_utf8(output.stderr).unwrap();
+    assert!(!output.status.success() && said.contains("restore a backup"), "{said}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn on_a_terminal_a_change_of_members_is_shown_before_it_is_signed() {
     let (founder, _newcomer, answer) = invite(FOUNDER, NEWCOMER);
     let recorded = || fs::read_to_string(founder.0.layout().manifest()).unwrap();

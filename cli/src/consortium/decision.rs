@@ -176,7 +176,10 @@ impl Decision {
             State::Applied => "is applied".to_owned(),
             State::Overtaken => "no longer fits: the channel has changed meanwhile".to_owned(),
             State::Waiting if !rejected.is_empty() => {
-                let mut line = format!("is rejected by {}", rejected.join(", "));
+                let mut line = format!(
+                    "is rejected by {}",
+                    as_text(&status.companies(&status.rejected)).join(", ")
+                );
                 if !awaited.is_empty() {
                     line += &format!(", and waits for {waits_for}");
                 }

@@ -10,11 +10,14 @@ use weft_local::channels::overview::{REFUSED, shared_channels};
 use weft_local::directory::layout::{Layout, ORDERING};
 use weft_local::directory::records;
 use weft_local::directory::state::State;
+use weft_local::manifest::describe;
+use weft_local::manifest::naming::name_ledger;
 use weft_local::network::reach::own_nodes;
 use weft_local::progress::Terminal;
 use weft_local::{LocalError, Runner, UpOptions, leave_supervisor, nodes, read_manifest};
 use weft_model::manifest::Object;
 use weft_model::membership::{Applicant, Nodes};
+use weft_model::text::report;
 use weft_model::{NodeKind, Place};
 use weft_types::{ChannelId, MspId};
 
@@ -90,6 +93,30 @@ impl Site for Machine {
         let Some(problem) = problem else { return Ok(shared.behind) };
         let text = format!("failed to compare the manifest with channel {}: {problem}", channel.id);
         Err(local::explain_if_stopped(&self.directory, text).into())
+    }
+
+    fn name_ledger(&self, channel: &OwnChannel, hash: &str) -> Result<String, CommandError> {
+        let (_, state, _) = local::network(&self.directory)?;
+        let id = &channel.id;
+        let why = match name_ledger(&state.manifest_folder, id.as_str(), &channel.spec, hash) {
+            Ok(files) if !files.is_empty() => {
+                return Ok(format!(
+                    "{} now has the `genesisHash` of Channel {id}; keep that line, so that a start \
+                     without your state founds no second ledger",
+                    describe(&files)
+                ));
+            }
+            Ok(_) => format!(
+                "no file in {} has that Channel as it was applied",
+                state.manifest_folder.display()
+            ),
+            Err(error) => report(&error),
+        };
+        Err(format!(
+            "failed to write the genesis hash of {id} into your manifest: {why}. Add this to the \
+             Channel {id}, apply the manifest, and admit again:\n  spec:\n    genesisHash: \"{hash}\""
+        )
+        .into())
     }
 
     async fn decide(

@@ -171,16 +171,6 @@ fn missing_consent(channel: &OwnChannel) -> Option<String> {
     })
 }
 
-fn missing_hash(view: &ChannelView) -> Option<String> {
-    Genesis::of(&view.channel.spec).hash().is_none().then(|| {
-        format!(
-            "set `genesisHash: \"{}\"` in Channel {}: a network that lost its state then cannot \
-             found a second ledger of this name",
-            view.genesis_hash, view.channel.id
-        )
-    })
-}
-
 async fn admit(
     site: &impl Site,
     answer: &Path,
@@ -210,7 +200,9 @@ async fn admit(
         let warning = "take a new backup after this admission: an earlier one knows no other member, \
                        so its restore cannot fetch the later blocks";
         description.warnings.push(warning.to_owned());
-        description.warnings.extend(missing_hash(&view));
+        if Genesis::of(&view.channel.spec).hash().is_none() && !args.dry_run {
+            description.warnings.push(site.name_ledger(&view.channel, &view.genesis_hash)?);
+        }
     }
     let orderers = view.bundle.orderer_endpoints();
     let orderers: Vec<String> = orderers.iter().map(|(_, at)| at.to_string()).collect();

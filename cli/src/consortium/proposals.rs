@@ -157,7 +157,7 @@ async fn show(view: &ChannelView, open: &Open, output: Output) -> Result<(), Com
         ("signed by", &status.signed),
         ("rejected by", &status.rejected),
     ] {
-        text += &format!("{label}: {}\n", names(view, msp_ids));
+        text += &format!("{label}: {}\n", names(view, &status.companies(msp_ids)));
     }
     text += &format!("waits for: {}\n", status.waits_for(|awaited| names(view, awaited)));
     for warning in &description.warnings {

@@ -38,6 +38,10 @@ pub trait Site {
         channel: &OwnChannel,
     ) -> impl Future<Output = Result<Vec<String>, CommandError>>;
 
+    /// Has the owner's manifest name the ledger before its first partner is admitted, so that a start
+    /// without state founds no second one. Returns what the person still has to do for that.
+    fn name_ledger(&self, channel: &OwnChannel, hash: &str) -> Result<String, CommandError>;
+
     /// Adds a decision to the end of a Channel's.
     fn decide(
         &self,

@@ -34,8 +34,8 @@ pub(super) fn lines(channel: &SharedChannel) -> Vec<String> {
 fn votes(proposal: &ProposalStatus, own: &[String]) -> String {
     let mut parts = Vec::new();
     for (label, members) in [
-        ("signed by", proposal.signed.join(", ")),
-        ("rejected by", proposal.rejected.join(", ")),
+        ("signed by", proposal.companies(&proposal.signed).join(", ")),
+        ("rejected by", proposal.companies(&proposal.rejected).join(", ")),
         ("waits for", proposal.waits_for(|names| names.join(", "))),
     ] {
         if !members.is_empty() {

@@ -439,6 +439,13 @@ spec:
                       items:
                         type: string
                       type: array
+                    companyOf:
+                      additionalProperties:
+                        type: string
+                      description: |-
+                        The company of each organization that has proposed, signed or rejected it, if the company goes by
+                        another MSP id.
+                      type: object
                     id:
                       description: The id by which it is approved or rejected.
                       type: string

@@ -888,7 +888,9 @@ spec:
                         type: object
                     type: object
                   consensus:
-                    description: How the orderers agree on the order of transactions.
+                    description: |-
+                      How the orderers agree. When absent, a network with a channel keeps its type, and a new one gets
+                      BFT with `shared`, and Raft without. Paxos and ProofOfWork are for learning and comparing.
                     enum:
                     - Solo
                     - Raft
@@ -897,7 +899,6 @@ spec:
                     - Kafka
                     - Paxos
                     - ProofOfWork
-                    nullable: true
                     type: string
                   external:
                     description: Set where another owner runs the orderers, and its bundle is here. For clusters only.

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use k8s_openapi::api::core::v1::{ConfigMap, Pod};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::api::{DynamicObject, Patch, PatchParams};
 use kube::core::ApiResource;
 use kube::core::object::HasSpec;
@@ -108,13 +109,28 @@ impl Site for Cluster {
     async fn behind(&self, channel: &OwnChannel) -> Result<Vec<String>, CommandError> {
         let id = channel.id.as_str();
         let objects = Objects::read(&self.0).await?;
-        let own = objects.channels.iter().filter(|one| one.name_any() == id);
-        let own = own.filter_map(|one| one.status.as_ref()).flat_map(|status| &status.conditions);
+        let own = objects.channels.iter().find(|one| one.name_any() == id);
+        let own = own.and_then(compared_conditions).ok_or_else(|| {
+            format!(
+                "failed to compare the manifest with channel {id}: the operator has not compared its \
+                 present spec; `kubectl weft status` says why"
+            )
+        })?;
         let chaincodes = objects.chaincodes.iter().filter(|one| one.spec.channel_ref == id);
         let statuses = chaincodes.filter_map(|one| one.status.as_ref());
-        let conditions = own.chain(statuses.flat_map(|status| &status.conditions));
+        let conditions = own.iter().chain(statuses.flat_map(|status| &status.conditions));
         let lagging = conditions.filter(|one| one.type_ == kind::MANIFEST && one.status == "False");
         Ok(lagging.map(|condition| condition.message.clone()).collect())
+    }
+
+    /// The decision to admit stands in the Channel, and keeps the operator from founding it again. The
+    /// files that the Channel is applied from are out of reach.
+    fn name_ledger(&self, channel: &OwnChannel, hash: &str) -> Result<String, CommandError> {
+        Ok(format!(
+            "set `genesisHash: \"{hash}\"` in your file of Channel {}: applied to an empty namespace, \
+             it then cannot found a second ledger of this name",
+            channel.id
+        ))
     }
 
     async fn decide(
@@ -281,6 +297,17 @@ impl Cluster {
         let (_, msp) = bundle::parse(&data)?;
         Ok(Some(Nodes { msp, endpoints, admin: Arc::new(admin.signer()?) }))
     }
+}
+
+/// A Channel's conditions, if they say whether its present spec is behind. One without other owners has
+/// no such condition, and cannot be behind.
+fn compared_conditions(channel: &Channel) -> Option<&[Condition]> {
+    let conditions = &channel.status.as_ref()?.conditions;
+    let find = |kind: &str| conditions.iter().find(|one| one.type_ == kind);
+    let in_sync = || find(kind::CONFIG).filter(|one| one.status == "True");
+    let found = find(kind::MANIFEST).or_else(in_sync)?;
+    let is_current = found.observed_generation == channel.metadata.generation;
+    (is_current && found.status != "Unknown").then_some(conditions)
 }
 
 fn specs<K: ResourceExt + HasSpec<Spec: Clone>>(objects: &[K]) -> Vec<Object<K::Spec>> {

@@ -81,3 +81,23 @@ spec: {networkRef: acme, mspId: AcmeMSP}
     let error = waited.unwrap_err().to_string();
     assert!(error.starts_with("AcmeMSP has no CAs and addresses after 0 s: is the"), "{error}");
 }
+
+#[test]
+fn only_a_comparison_of_the_present_spec_says_that_a_manifest_is_not_behind() {
+    for (kind, status, generation, is_compared) in [
+        ("ManifestCurrent", "True", 2, true),
+        ("ManifestCurrent", "False", 2, true),
+        ("ManifestCurrent", "True", 1, false),
+        ("ManifestCurrent", "Unknown", 2, false),
+        ("ConfigInSync", "True", 2, true),
+        ("ConfigInSync", "False", 2, false),
+    ] {
+        let condition = json!({"type": kind, "status": status, "observedGeneration": generation,
+            "reason": "Any", "message": "", "lastTransitionTime": "2027-01-01T00:00:00Z"});
+        let channel = json!({"metadata": {"name": "supply", "generation": 2},
+            "spec": {"networkRef": "net", "organizations": ["org1"]},
+            "status": {"conditions": [condition]}});
+        let channel: Channel = serde_json::from_value(channel).unwrap();
+        assert_eq!(compared_conditions(&channel).is_some(), is_compared, "{condition}");
+    }
+}

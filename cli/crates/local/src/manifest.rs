@@ -5,6 +5,7 @@ mod collections;
 pub(crate) mod consensus;
 pub(crate) mod decisions;
 pub(crate) mod exclusions;
+pub mod naming;
 pub mod owners;
 
 use std::fs::File;

@@ -1,6 +1,6 @@
 //! What an owner says about a channel that it shares with other owners, and what it remembers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -186,9 +186,19 @@ pub struct ProposalStatus {
     /// How many of those companies can be enough; absent if it takes all of them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub needed_companies: Option<u32>,
+    /// The company of each organization that has proposed, signed or rejected it, if the company goes by
+    /// another MSP id.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub company_of: BTreeMap<String, String>,
 }
 
 impl ProposalStatus {
+    /// The companies of these organizations, each once.
+    pub fn companies(&self, msp_ids: &[String]) -> Vec<String> {
+        let names = msp_ids.iter().map(|id| self.company_of.get(id).unwrap_or(id).clone());
+        Vec::from_iter(names.collect::<BTreeSet<_>>())
+    }
+
     /// The companies that it waits for, such as `2 of A, B, C`. `list` writes their names.
     pub fn waits_for(&self, list: impl FnOnce(&[String]) -> String) -> String {
         let (names, needed) = match self.awaited_companies.is_empty() {

@@ -144,6 +144,7 @@ pub struct OrderingSpec {
     /// How the orderers agree. When absent, a network with a channel keeps its type, and a new one gets
     /// BFT with `shared`, and Raft without. Paxos and ProofOfWork are for learning and comparing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "ConsensusType")]
     pub consensus: Option<ConsensusType>,
     /// Number of orderers. With Raft and Paxos, three survive the loss of one, five of two. With BFT,
     /// four survive one that is Byzantine, seven two. With Kafka and ProofOfWork, one has to run.

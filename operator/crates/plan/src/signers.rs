@@ -54,7 +54,14 @@ pub fn with_counts(
         listed.clear();
         count = None;
     }
-    ProposalStatus { awaited_companies: listed, needed_companies: count, ..status }
+    let stances = [&status.proposers, &status.signed, &status.rejected];
+    let mut company_of = names.clone();
+    // A company that has not acted is never named for what its orderers' organization has done.
+    company_of.retain(|msp_id, company| {
+        let mut lists = stances.iter().filter(|list| list.contains(msp_id)).peekable();
+        msp_id != company && lists.peek().is_some() && lists.all(|list| list.contains(company))
+    });
+    ProposalStatus { awaited_companies: listed, needed_companies: count, company_of, ..status }
 }
 
 /// The first member of each company that runs orderers, by each of the company's MSP ids.

@@ -170,7 +170,13 @@ fn cut(proposal: &ProposalStatus, own: &BTreeSet<MspId>) -> ProposalStatus {
     if changes != proposal.changes {
         changes.push(format!("(cut short: `kubectl weft proposal show {}`)", proposal.id));
     }
+    let is_short = |name: &String| name.len() <= MAX_NAME_BYTES;
+    let companies = proposal.company_of.iter().filter(|(id, name)| is_short(id) && is_short(name));
     ProposalStatus {
+        company_of: companies
+            .take(MAX_NAMES)
+            .map(|(id, name)| (id.clone(), name.clone()))
+            .collect(),
         id: proposal.id.clone(),
         chaincode: proposal.chaincode.as_ref().map(|name| bounded(name, MAX_NAME_BYTES)),
         changes,

@@ -71,7 +71,7 @@ impl Runner {
                 if proposal.awaited.iter().any(is_own) {
                     self.local.note(&format!("channel {id}: {}", awaits_you(proposal).message));
                 } else if proposal.proposers.iter().any(is_own) && !proposal.rejected.is_empty() {
-                    let who = escaped(&proposal.rejected.join(", "));
+                    let who = escaped(&proposal.companies(&proposal.rejected).join(", "));
                     self.local.note(&format!(
                         "channel {id}: proposal {} is rejected by {who}",
                         proposal.id

@@ -64,7 +64,8 @@ impl Pending<'_> {
         let what: String = first.chars().take(MAX_QUOTED_CHARS).collect();
         let mut message = format!("proposal {} ({what})", status.id);
         if !status.rejected.is_empty() {
-            message += &format!(" is rejected by {}, and", status.rejected.join(", "));
+            message +=
+                &format!(" is rejected by {}, and", status.companies(&status.rejected).join(", "));
         }
         message += &match status.awaited.as_slice() {
             [] => " lacks signatures".to_owned(),
