@@ -268,9 +268,7 @@ async fn start(
     if !detach {
         runner.supervise()?;
     }
-    if !accept_loss_at.is_empty() {
-        runner.resume_copies(accept_loss_at).await?;
-    }
+    runner.accept_loss_at(accept_loss_at);
     let connection = runner.bring_up().await?;
     let waits = runner.waits_for_others();
     let is_refused = runner.is_refused();

@@ -209,6 +209,7 @@ impl Case {
             never_created: self.known_height == 0,
             record,
             successor: None,
+            accept_loss_at: &[],
         };
         channel::converge(&self.access, &input).await.unwrap()
     }

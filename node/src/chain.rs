@@ -57,6 +57,8 @@ enum Action {
         #[arg(long)]
         beside_others: bool,
     },
+    /// Append those blocks too, and have the orderer take no part in consensus until it is resumed.
+    Suspend,
 }
 
 /// Takes the action.
@@ -80,16 +82,25 @@ fn act(args: &ChainArgs) -> anyhow::Result<()> {
             }
         }
         Action::Resume { beside_others } => {
-            let mut input = io::stdin().lock();
-            while let Some(block) = read_block(&mut input)? {
-                if weft_types::block::header(&block)?.number >= store.height() {
-                    store.append(block, Durability::Buffered)?;
-                }
-            }
+            append_input(&store)?;
             store.set_restored(Restored::new(beside_others))?;
+        }
+        Action::Suspend => {
+            append_input(&store)?;
+            store.suspend()?;
         }
     }
     Ok(output.flush()?)
+}
+
+fn append_input(store: &ChainStore) -> anyhow::Result<()> {
+    let mut input = io::stdin().lock();
+    while let Some(block) = read_block(&mut input)? {
+        if weft_types::block::header(&block)?.number >= store.height() {
+            store.append(block, Durability::Buffered)?;
+        }
+    }
+    Ok(())
 }
 
 fn open(args: &ChainArgs) -> anyhow::Result<ChainStore> {

@@ -220,6 +220,7 @@ impl Company {
             never_created: self.known_height == 0 && desired.sharing.invitation.is_none(),
             record: self.record.as_ref(),
             successor: None,
+            accept_loss_at: &[],
         };
         channel::converge(&self.access, &input).await.map_err(|error| report(&error))
     }

@@ -13,7 +13,7 @@ use weft_msp::SigningIdentity;
 use weft_plan::verdict::{self, Commits, Finding};
 use weft_protos::board;
 use weft_protos::common::{Block, Envelope, HeaderType, Status};
-use weft_report::{Fault, Role};
+use weft_report::{Doubt, Fault, Role};
 use weft_types::ChannelId;
 use weft_types::block::config_block_hash;
 use weft_types::envelope::EnvelopeSpec;
@@ -104,6 +104,7 @@ impl Suite<'_> {
         orderer.broadcast(&self.transaction(self.member())).await.unwrap();
         let block = blocks.next().await.unwrap().unwrap();
         assert_eq!(orderer.led_height(id).await.unwrap(), 2);
+        assert_eq!(orderer.doubt(id).await.unwrap(), None);
         for node in [orderer, peer] {
             assert_eq!(node.block(id, 1).await.unwrap().data, block.data);
             let header = node.header(id, Position::Newest).await.unwrap();
@@ -124,6 +125,8 @@ impl Suite<'_> {
         eventually("a verdict of no", async || is_stuck(self.commits().await)).await;
         let info = orderer.channel(id).await.unwrap().unwrap();
         assert_eq!((info.doubt.as_deref(), info.peers), (Some("suspended"), Some(peers.into())));
+        assert_eq!(orderer.doubt(id).await.unwrap(), Some(Doubt::Suspended));
+        assert_eq!(status(orderer.led_height(id).await), Some(Status::ServiceUnavailable));
         let refusal = orderer.broadcast(&self.transaction(self.member())).await;
         assert_eq!(status(refusal), Some(Status::ServiceUnavailable));
         assert_eq!(orderer.header(id, Position::Newest).await.unwrap().header, known.header);

@@ -1,7 +1,7 @@
 //! The events of a history, and their random choice.
 //!
 //! No event destroys what Weft cannot keep: volumes are lost or turned back only while the network is
-//! well, and the company's peer or a quorum of the other orderers keeps the newest blocks. Orderers get
+//! well, and a member's peer or a quorum of the other orderers keeps the newest blocks. Orderers get
 //! new keys one at a time, as the manual says.
 
 use std::collections::BTreeMap;
@@ -210,6 +210,13 @@ impl<'a> History<'a> {
             7 => {
                 let is_spare = node != peer && self.can_do_without(&[node]);
                 is_spare.then_some(Event::ReplaceKeys(node))
+            }
+            8 => {
+                let members = self.all.members().into_iter();
+                let all = members.flat_map(|index| self.all.companies[index].orderers.clone());
+                let all = Vec::from_iter(all);
+                let has_copies = all.iter().all(|id| self.snapshots.contains_key(id));
+                has_copies.then_some(Event::TurnBack(all))
             }
             _ => None,
         }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use weft_config::Bundle;
 use weft_config::statement::{LIFETIME, Statement};
-use weft_model::channel_config::seats;
+use weft_model::channel_config::{seats, shared};
 use weft_msp::NodeRole;
 use weft_ordering_sim::fixture::Kind;
 use weft_plan::consortium::change::Change;
@@ -16,7 +16,7 @@ use weft_plan::signatures::SignedUpdate;
 use weft_plan::verdict::Commits;
 use weft_protos::board::{self, Stance, Vote};
 use weft_protos::common::Config;
-use weft_report::{Role, Standing};
+use weft_report::{Doubt, Role, Standing};
 use weft_testkit::tx;
 use weft_types::Signer;
 
@@ -35,6 +35,7 @@ pub(crate) async fn random(all: &mut Consortium, events: usize) -> Result<(), Vi
     let hostile = all.rng.range(1, all.companies.len() as u64) as usize;
     all.hostile = Some(hostile);
     let mut plot = Plot { all, hostile, proposed: Vec::new() };
+    plot.is_heard().await?;
     for _ in 0..events {
         plot.misbehave().await;
         let victim = plot.victim();
@@ -80,6 +81,19 @@ impl Plot<'_> {
         Bundle::clone(net.bundle(self.all.companies[0].peer).expect("the founder's peer runs"))
     }
 
+    /// Shows that its proposals reach the others. Otherwise it would mean nothing that they sign none.
+    async fn is_heard(&mut self) -> Result<(), Violation> {
+        let (bundle, victim) = (self.bundle(), self.victim());
+        let member = &self.all.companies[victim].papers.member.msp_id;
+        self.propose(&bundle, shared::remove(&bundle, member).expect("a member")).await;
+        self.turn(victim).await?;
+        let outcome = &self.all.companies[victim].outcome;
+        let mut open = outcome.iter().flat_map(|outcome| &outcome.proposals);
+        let is_listed = open.any(|proposal| self.proposed.contains(&proposal.id));
+        let unheard = || Violation::Harm(self.hostile, "nobody sees its proposal".to_owned());
+        is_listed.then_some(()).ok_or_else(unheard)
+    }
+
     async fn misbehave(&mut self) {
         if self.all.rng.range(0, 5) == 0 {
             return self.lie();
@@ -123,6 +137,7 @@ impl Plot<'_> {
                     term: pick(rng, &[0, u64::MAX]),
                     has_leader: rng.range(0, 2) == 0,
                     reaches: everybody.take(pick(rng, &[0, usize::MAX])).collect(),
+                    doubt: pick(rng, &[None, Some(Doubt::Outdated), Some(Doubt::Suspended)]),
                     ..Standing::default()
                 };
                 let name = format!("its orderer claims {:?} at {}", pretence.role, pretence.height);

@@ -90,21 +90,30 @@ fn old_copies_begin_again_beside_another_companys_orderer() {
 }
 
 #[test]
-fn no_ledger_is_deleted_while_the_other_companies_orderers_are_old_too() {
-    in_virtual_time(0, async {
-        let shape = Shape { companies: 3, ..ALONE };
-        let mut all = Consortium::new(shape, Rng::new(0), Flaw::default());
-        let orderers = vec![1, 3, 5];
-        let mut history = History::found(&mut all).await.unwrap();
-        history.step(Event::TurnBack(orderers.clone())).await.unwrap();
-        tokio::time::sleep(std::time::Duration::from_secs(20)).await;
-        for index in 0..3 {
-            all.turn(index).await;
-            assert!(orderers.iter().all(|id| all.net.now().has_channel(*id)));
-            let pending = all.companies[index].pending().unwrap();
-            assert!(pending.contains("do not go on with the later blocks"), "{pending}");
-        }
-    });
+fn all_companies_return_from_old_copies_at_once_without_a_persons_consent() {
+    for (kind, companies) in [(Kind::Raft, 3), (Kind::Bft, 4)] {
+        let orderers = Vec::from_iter((0..companies).map(|index| 2 * index + 1));
+        let events = [Event::TurnBack(orderers)];
+        let outcome = script(Shape { kind, companies, orderers: 1 }, Flaw::default(), &events);
+        outcome.unwrap_or_else(|failure| panic!("{failure}"));
+    }
+}
+
+#[test]
+fn with_stakes_enough_old_copies_begin_again_to_replace_the_rest() {
+    // The founder's six have a quorum of the stake, and are too few to remove a consenter.
+    let events = [Event::TurnBack(vec![1, 2, 3, 4, 5, 6, 8, 10])];
+    let shape = Shape { kind: Kind::Stake, companies: 3, orderers: 6 };
+    script(shape, Flaw::default(), &events).unwrap_or_else(|failure| panic!("{failure}"));
+}
+
+#[test]
+fn a_partners_peer_stops_orderers_whose_own_peer_is_as_old() {
+    // Three of the four consenters are the founder's, so the old copies are a quorum.
+    let events = [Event::TurnBack([&[PEER][..], &ORDERERS].concat()), Event::Turn(0)];
+    let outcome = script(Shape { companies: 2, ..THREE }, Flaw::default(), &events);
+    let history = outcome.unwrap_or_else(|failure| panic!("{failure}")).history.join("\n");
+    assert!(history.contains("Continued the old copy"), "{history}");
 }
 
 #[test]

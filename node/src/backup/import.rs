@@ -33,10 +33,11 @@ pub fn import(shelf: &Shelf, records: impl Iterator<Item = Kind>) -> anyhow::Res
     }
     let mut current: Option<Target> = None;
     for record in records {
+        let is_suspended = matches!(record, Kind::SuspendedStore(_));
         match (record, &mut current) {
-            (Kind::Store(store), _) => {
+            (Kind::Store(store) | Kind::SuspendedStore(store), _) => {
                 current.take().map(Target::finish).transpose()?;
-                let target = Target::create(shelf, &beside, &store);
+                let target = Target::create(shelf, &beside, &store, is_suspended);
                 current = Some(target.with_context(|| format!("failed to create {}", store.name))?);
             }
             (Kind::Entries(entries), Some(Target::Entries(store, last))) => {
@@ -65,7 +66,8 @@ enum Target {
 struct Chain {
     name: String,
     store: Arc<ChainStore>,
-    restored: Restored,
+    /// `None` for a chain that stays suspended.
+    restored: Option<Restored>,
     pruner: Option<Pruner>,
     unpruned_bytes: usize,
 }
@@ -86,7 +88,12 @@ impl Chain {
 }
 
 impl Target {
-    fn create(shelf: &Shelf, folder: &Path, store: &Store) -> anyhow::Result<Self> {
+    fn create(
+        shelf: &Shelf,
+        folder: &Path,
+        store: &Store,
+        is_suspended: bool,
+    ) -> anyhow::Result<Self> {
         let path = folder.join(&store.name);
         ensure!(is_store(&store.name) && !path.exists(), "the name is invalid, or there twice");
         let data_key = |folder: &Path| match store.data_key.is_empty() {
@@ -94,7 +101,7 @@ impl Target {
             false => durable::replace(&folder.join(HEADER), &store.data_key, PRIVATE),
         };
         let name = store.name.clone();
-        let restored = Restored::new(store.beside_others);
+        let restored = (!is_suspended).then(|| Restored::new(store.beside_others));
         let store = RocksKv::open_marked(path, shelf.columns, shelf.options.clone(), data_key)?;
         Ok(match shelf.content {
             Content::Entries => Self::Entries(store, Batch::new()),
@@ -114,7 +121,10 @@ impl Target {
     fn finish(self) -> anyhow::Result<()> {
         match self {
             Self::Entries(store, last) => Ok(store.write(last, Durability::Synced)?),
-            Self::Blocks(chain) => Ok(chain.store.set_restored(chain.restored)?),
+            Self::Blocks(chain) => match chain.restored {
+                Some(restored) => Ok(chain.store.set_restored(restored)?),
+                None => Ok(chain.store.suspend()?),
+            },
         }
     }
 }

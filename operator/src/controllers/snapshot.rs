@@ -121,7 +121,9 @@ impl Snapshot {
 
     /// Whether objects or ledgers are still to come from a backup.
     pub fn is_restoring(&self) -> bool {
-        self.awaits_objects() || self.restore.phase_of(self.restore_from()) == Some(Phase::Filling)
+        self.awaits_objects()
+            || self.restore.phase_of(self.restore_from()) == Some(Phase::Filling)
+            || !self.restore.suspended.is_empty()
     }
 
     /// Whether the whole network is paused.
@@ -141,7 +143,8 @@ impl Snapshot {
         self.restore.condition(self.restore_from())
     }
 
-    fn restore_from(&self) -> Option<&RestoreFrom> {
+    /// The restore that the network asks for.
+    pub fn restore_from(&self) -> Option<&RestoreFrom> {
         self.object.as_ref()?.spec.restore_from.as_ref()
     }
 

@@ -81,6 +81,8 @@ pub(crate) struct LocalNetwork {
     pub(crate) deploy: Deploy,
     /// Whether it is the supervisor of shared channels. That waits for nobody: its next turn continues.
     pub(crate) takes_turns: bool,
+    /// The MSP ids of the members whose later blocks a person gives up in this run.
+    pub(crate) accept_loss_at: Vec<String>,
     /// `None` while it only plans.
     pub(crate) lock: Option<Lock>,
 }
@@ -112,6 +114,7 @@ impl LocalNetwork {
             manifest: read.manifest.clone(),
             weft: options.weft.clone(),
             takes_turns: false,
+            accept_loss_at: Vec::new(),
             lock: None,
             manifest_folder,
             layout,

@@ -41,7 +41,6 @@ use crate::network::earlier::{Earlier, Recorded};
 use crate::network::{Deploy, LocalNetwork, UpOptions, programs};
 use crate::node_control::ca_server::start_ca_servers;
 use crate::node_control::refused_ca::release_refused_cas;
-use crate::node_control::restore::Restore;
 use crate::node_control::rollout::{start_nodes, stop_removed_nodes};
 use crate::node_control::rollover::roll_over;
 use crate::nodes::Node;
@@ -128,15 +127,9 @@ impl Runner {
         Ok(Runner { local, earlier, reached: BTreeMap::new() })
     }
 
-    /// Makes the orderers that do not run safe to start, if their data is a copy. `accept_loss_at` has
-    /// the MSP ids of the members whose later blocks a person gives up. [`Runner::bring_up`] does this
-    /// without any.
-    ///
-    /// # Errors
-    /// [`LocalError::Channel`] if a member may have later blocks and does not give them. The orderers
-    /// stay stopped then, and the peers run.
-    pub async fn resume_copies(&mut self, accept_loss_at: &[String]) -> Result<(), LocalError> {
-        Restore::new(&mut self.local).resume_copies(accept_loss_at).await
+    /// Gives up the later blocks of the members with these MSP ids, if the orderers' data is a copy.
+    pub fn accept_loss_at(&mut self, msp_ids: &[String]) {
+        self.local.accept_loss_at = msp_ids.to_vec();
     }
 
     /// Starts and configures everything; returns when the network is ready. What is not ready does

@@ -17,7 +17,7 @@ use weft_ordering::store::Restored;
 use weft_ordering_sim::fixture;
 use weft_protos::board;
 use weft_protos::common::{Block, BlockchainInfo, Config, Envelope, Status};
-use weft_report::NodeReport;
+use weft_report::{Doubt, NodeReport};
 use weft_types::seek::Position;
 use weft_types::{ChannelId, MspId, Timestamp};
 
@@ -222,6 +222,14 @@ impl Node for Callee {
 
     async fn led_height(&self, _: &ChannelId) -> Answer<u64> {
         self.read(|net, id| led(net, id).map(|()| net.height(id))).await
+    }
+
+    async fn doubt(&self, _: &ChannelId) -> Answer<Option<Doubt>> {
+        self.call(|net, id| {
+            let standing = net.machines[id].pretence.clone().or_else(|| net.standing(id));
+            standing.filter(|_| net.serves(id, self.caller.as_str()))?.doubt
+        })
+        .await
     }
 
     async fn broadcast(&self, envelope: &Envelope) -> Answer<()> {

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use weft_client::ChannelInfo;
+use weft_config::PeerAddress;
 use weft_ops::report::{quorum_runs, rules};
-use weft_ordering::chain::{Doubt, Input, PeerAnswer, PeerAnswers};
+use weft_ordering::chain::{Input, PeerAnswer, PeerAnswers};
 use weft_ordering::msgprocessor::classify;
 use weft_ordering::outcome::Outcome;
 use weft_ordering::store::ChainStore;
@@ -50,11 +51,7 @@ impl Net {
     pub(super) fn info(&self, id: Id) -> Option<ChannelInfo> {
         let status = self.running(id).map(|running| running.core.view().status);
         let status = status.as_ref();
-        let doubt = status.and_then(|status| status.doubt).map(|doubt| match doubt {
-            Doubt::Asking => "asking",
-            Doubt::Outdated { .. } => "outdated",
-            Doubt::Suspended => "suspended",
-        });
+        let doubt = status.and_then(|status| status.doubt).map(|doubt| doubt.reported().word());
         let genesis = self.block(id, 0).and_then(|block| config_block_hash(&block));
         self.has_channel(id).then(|| ChannelInfo {
             name: fixture::channel().to_string(),
@@ -116,7 +113,8 @@ impl Net {
     }
 
     fn answer_of_peer(&self, orderer: Id, address: &str, number: u64) -> PeerAnswer {
-        let peer = self.at(address).filter(|peer| self.reaches(orderer, *peer));
+        let address = address.parse::<PeerAddress>().expect("an address").endpoint.to_string();
+        let peer = self.at(&address).filter(|peer| self.reaches(orderer, *peer));
         let Some(peer) = peer.filter(|peer| self.bundle(*peer).is_some()) else {
             return PeerAnswer::Silent;
         };

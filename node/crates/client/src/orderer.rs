@@ -7,8 +7,8 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_stream::Stream;
 use weft_protos::cause::Cause;
 use weft_protos::common::{Block, Envelope};
-use weft_protos::link::Load;
 use weft_protos::link::routing_client::RoutingClient;
+use weft_protos::link::{Load, Nothing, Standing};
 use weft_protos::orderer::atomic_broadcast_client::AtomicBroadcastClient;
 use weft_protos::orderer::seek_info::SeekErrorResponse;
 use weft_rpc::clock::now;
@@ -144,6 +144,25 @@ impl Orderer {
             }
         };
         Ok(self.within("ask for its role", call).await?.map(|leads| leads == "true"))
+    }
+
+    /// The orderer's account of its part in a channel. `None` if it gives none: it is Fabric's or of an
+    /// earlier release, lacks the channel, or is shown no member's TLS certificate.
+    ///
+    /// # Errors
+    /// [`ClientError::Rpc`], [`ClientError::Timeout`].
+    pub async fn standing(&self, channel: &ChannelId) -> Result<Option<Standing>, ClientError> {
+        use tonic::Code::{PermissionDenied, Unimplemented};
+        let mut rpc = RoutingClient::new(self.connection.channel());
+        let call = async {
+            match rpc.survey(Nothing {}).await {
+                Err(status) if matches!(status.code(), Unimplemented | PermissionDenied) => {
+                    Ok(None)
+                }
+                answer => answer.map(|all| all.into_inner().channels.remove(channel.as_str())),
+            }
+        };
+        self.within("ask for its standing", call).await
     }
 
     /// Sends an envelope to one orderer after the other until one accepts it, as long as a retry

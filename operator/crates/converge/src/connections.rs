@@ -16,7 +16,7 @@ use weft_crypto::{Certificate, Digest};
 use weft_model::NodeKind;
 use weft_protos::board;
 use weft_protos::common::{Block, BlockchainInfo, Config, Envelope};
-use weft_report::NodeReport;
+use weft_report::{Doubt, NodeReport};
 use weft_types::seek::Position;
 use weft_types::{ChannelId, Timestamp};
 
@@ -222,6 +222,11 @@ impl Node for Remote {
     async fn led_height(&self, channel: &ChannelId) -> Answer<u64> {
         let newest = self.orderer()?.block(channel, Position::Newest).await?;
         Ok(newest.header.map_or(0, |header| header.number.saturating_add(1)))
+    }
+
+    async fn doubt(&self, channel: &ChannelId) -> Answer<Option<Doubt>> {
+        let standing = self.orderer()?.standing(channel).await?;
+        Ok(standing.and_then(|standing| Doubt::named(&standing.doubt)))
     }
 
     async fn broadcast(&self, envelope: &Envelope) -> Answer<()> {

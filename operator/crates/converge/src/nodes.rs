@@ -9,7 +9,7 @@ use weft_client::{ChannelInfo, ClientError};
 use weft_crypto::Certificate;
 use weft_protos::board;
 use weft_protos::common::{Block, BlockchainInfo, Config, Envelope};
-use weft_report::NodeReport;
+use weft_report::{Doubt, NodeReport};
 use weft_types::seek::Position;
 use weft_types::{ChannelId, Timestamp};
 
@@ -75,6 +75,9 @@ pub trait Node: Send + Sync {
     /// An orderer's number of blocks. It answers only while it has a leader.
     async fn led_height(&self, channel: &ChannelId) -> Answer<u64>;
 
+    /// Whether any member's orderer says that its ledger may be an old copy.
+    async fn doubt(&self, channel: &ChannelId) -> Answer<Option<Doubt>>;
+
     /// Sends an envelope to an orderer.
     async fn broadcast(&self, envelope: &Envelope) -> Answer<()>;
 
@@ -100,7 +103,7 @@ pub trait Node: Send + Sync {
 /// What an administrator has an orderer do with a channel.
 #[derive(Clone, Copy, Debug)]
 pub enum Command<'a> {
-    /// Compare the ledger with the peers at these addresses, at each start.
+    /// Compare the ledger with these [peers](weft_config::PeerAddress), at each start.
     Peers(&'a [String]),
     /// Take no part in consensus until it resumes.
     Suspend,

@@ -216,7 +216,7 @@ async fn orderer_channels(
             genesis: info.genesis_hash,
             failure: info.failure,
             unavailable: info.unavailable,
-            doubt: info.doubt.as_deref().map(Doubt::named),
+            doubt: info.doubt.as_deref().and_then(Doubt::named),
             peers: info.peers,
             ..OrdererChannel::default()
         };

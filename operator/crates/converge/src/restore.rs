@@ -16,7 +16,7 @@ use weft_config::Bundle;
 use weft_model::NodeKind;
 use weft_model::text::report;
 use weft_plan::consortium::review::is_known;
-use weft_plan::facts::Observation;
+use weft_plan::facts::{Doubt, Observation};
 use weft_plan::restore::{ChainEnd, Findings, Others, Source, usual_lead};
 use weft_protos::common::Block;
 use weft_types::seek::Position;
@@ -122,6 +122,7 @@ impl Restoring<'_> {
             at_own_peers: holders.iter().map(|holder| holder.height).max().unwrap_or(0),
             heights: BTreeMap::new(),
             led: BTreeSet::new(),
+            doubts: BTreeMap::new(),
             failures: BTreeMap::new(),
             forked: BTreeMap::new(),
         };
@@ -179,11 +180,13 @@ impl Restoring<'_> {
         let answers = join_all(asked).await;
         findings.heights.clear();
         findings.led.clear();
+        findings.doubts.clear();
         findings.failures.clear();
         let mut holders = Vec::new();
         for ((source, node), answer) in sources.into_iter().zip(nodes).zip(answers) {
             match answer {
-                Ok(Answer { height, has_leader }) => {
+                Ok(Answer { height, has_leader, doubt }) => {
+                    findings.doubts.extend(doubt.map(|doubt| (source.clone(), doubt)));
                     findings.led.extend(has_leader.then(|| source.clone()));
                     findings.heights.insert(source.clone(), height);
                     let access = access.clone();
@@ -263,6 +266,7 @@ impl Again {
 struct Answer {
     height: u64,
     has_leader: bool,
+    doubt: Option<Doubt>,
 }
 
 /// An error is no sign that the node has no blocks: a channel that has failed, or is being opened, is
@@ -270,16 +274,19 @@ struct Answer {
 async fn ask(access: &Access, node: &NodeRef, channel: &ChannelId) -> Result<Answer, ClientError> {
     let node_kind = node.kind;
     let node = access.node(node)?;
+    let mut doubt = None;
     match node_kind {
         // A peer that has just joined by a snapshot has a height, and no block to deliver.
         NodeKind::Peer => {
             if let Ok(info) = node.chain_info(channel).await {
-                return Ok(Answer { height: info.height, has_leader: false });
+                return Ok(Answer { height: info.height, has_leader: false, doubt });
             }
         }
         NodeKind::Orderer => {
+            // Before the height, which is final once the orderer is suspended.
+            doubt = node.doubt(channel).await?;
             if let Ok(height) = node.led_height(channel).await {
-                return Ok(Answer { height, has_leader: true });
+                return Ok(Answer { height, has_leader: true, doubt });
             }
         }
     }
@@ -287,5 +294,6 @@ async fn ask(access: &Access, node: &NodeRef, channel: &ChannelId) -> Result<Ans
     Ok(Answer {
         height: newest.map_or(0, |header| header.number.saturating_add(1)),
         has_leader: false,
+        doubt,
     })
 }

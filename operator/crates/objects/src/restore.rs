@@ -22,15 +22,12 @@ use serde::{Deserialize, Serialize};
 use weft_api::{ConsensusType, RestoreFrom};
 use weft_base::format::{Format, FormatError, JsonError};
 use weft_model::NodeKind;
-use weft_plan::restore::{ChainEnd, Restart};
+use weft_plan::restore::{CONSENT_NEEDED, ChainEnd, Restart};
 use weft_settings::AddressOverride;
 
 use crate::conditions::{Finding, kind};
 use crate::names::{self, Group, annotation, component, key};
 use crate::resources::{hash, labels};
-
-/// The reason of a restore that waits for other members, or for a person who accepts their loss.
-pub const CONSENT_NEEDED: &str = "ConsentNeeded";
 
 /// What was asked for, and how far it has come.
 #[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
@@ -74,6 +71,9 @@ pub struct Record {
     /// The only orderers that get a channel, where other owners' consenters have kept their logs.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub beside_others: BTreeMap<String, BTreeSet<String>>,
+    /// The channels whose orderers got the ledger suspended, and have not begun again yet.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub suspended: BTreeSet<String>,
     /// The heights of the channels that other owners continue. No orderer here begins them again.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub ordered_elsewhere: BTreeMap<String, u64>,
@@ -255,6 +255,7 @@ impl Record {
                     continue;
                 }
                 Restart::Together => {}
+                Restart::Suspended => _ = self.suspended.insert(channel.clone()),
                 Restart::BesideOthers(orderers) => {
                     self.beside_others.insert(channel.clone(), orderers);
                 }
@@ -274,9 +275,22 @@ impl Record {
     pub fn restart(&self, channel: &str) -> Restart {
         match (self.height(channel), self.beside_others.get(channel)) {
             (None, _) => Restart::WithoutLedger,
+            _ if self.suspended.contains(channel) => Restart::Suspended,
             (Some(_), None) => Restart::Together,
             (Some(_), Some(orderers)) => Restart::BesideOthers(orderers.clone()),
         }
+    }
+
+    /// Whether nothing is left to do.
+    pub fn is_over(&self) -> bool {
+        self.phase == Phase::Done && self.consoles.is_empty() && self.suspended.is_empty()
+    }
+
+    /// The members whose loss the request accepts, while a channel's orderers wait suspended. A request
+    /// that stays in a manifest consents to no later loss.
+    pub fn accepted_loss<'a>(&self, from: Option<&'a RestoreFrom>, channel: &str) -> &'a [String] {
+        let waiting = from.filter(|_| self.is_of(from) && self.suspended.contains(channel));
+        waiting.map_or(&[], |from| &from.accept_loss_at)
     }
 
     fn height(&self, channel: &str) -> Option<u64> {
@@ -298,7 +312,7 @@ impl Record {
         let lacking: String =
             lacking.map(|name| format!("; the backup has no records of {name}")).collect();
         Some(match (self.phase_of(from)?, problem) {
-            (Phase::Done, _) if !is_console_named => Finding::yes(
+            (Phase::Done, _) if !is_console_named && self.suspended.is_empty() => Finding::yes(
                 kind::RESTORED,
                 "Restored",
                 format!("is restored from backup {backup}{lacking}{awaiting}"),

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use weft_report::Role;
+pub use weft_report::{Doubt, Role};
 
 /// An orderer's report on a channel that it has joined.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -30,28 +30,6 @@ pub struct OrdererChannel {
     pub doubt: Option<Doubt>,
     /// The peers that it compares its ledger with; `None` if it cannot.
     pub peers: Option<Vec<String>>,
-}
-
-/// Why an orderer orders nothing while its ledger may be an old copy.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Doubt {
-    /// It finds that out within seconds.
-    Asking,
-    /// A peer has a later block, which no orderer gives it.
-    Outdated,
-    /// It waits for the later blocks.
-    Suspended,
-}
-
-impl Doubt {
-    /// The doubt that the participation API names by this word.
-    pub fn named(word: &str) -> Doubt {
-        match word {
-            "outdated" => Doubt::Outdated,
-            "suspended" => Doubt::Suspended,
-            _ => Doubt::Asking,
-        }
-    }
 }
 
 /// What is known of an orderer.

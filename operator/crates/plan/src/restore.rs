@@ -5,6 +5,7 @@
 //! show the members that no config names. [`renewal`] finds the orderers that already run from an old copy.
 
 mod chain;
+mod obstacle;
 mod others;
 mod outdated;
 mod restart;
@@ -15,9 +16,10 @@ mod tests;
 use std::collections::BTreeSet;
 
 pub use chain::ChainEnd;
+pub use obstacle::{CONSENT_NEEDED, Obstacle};
 pub use others::{Others, Source};
 pub use outdated::{OUTDATED, Renewal, SITUATION, renewal};
-pub use restart::{Findings, Obstacle, Owner, Restart, check_founding, decide, usual_lead};
+pub use restart::{Findings, Owner, Restart, check_founding, decide, usual_lead};
 use serde_json::{Value, json};
 pub use signs::{Signs, Unshared, check_first_admission};
 

@@ -35,8 +35,9 @@ pub(super) type Records = BoxStream<'static, Result<backup::Record, BackupError>
 
 /// What an orderer gets of a channel besides the backup's blocks.
 pub(super) struct Tail {
+    pub channel: String,
     /// The record with which the channel begins.
-    pub heading: Store,
+    pub heading: Kind,
     pub blocks: Records,
 }
 
@@ -90,16 +91,28 @@ impl Later<'_> {
             };
             let owner =
                 Owner { orderers: &orderers, signs: &signs, accept_loss_at: &from.accept_loss_at };
-            let decided = decide(&chain.survey.findings, owner);
-            let restart = decided.map_err(|obstacle| chain.error(&obstacle, refusal))?;
+            let restart = match decide(&chain.survey.findings, owner) {
+                Ok(restart) => restart,
+                Err(obstacle) if self.may_suspend(&chain, &obstacle) => Restart::Suspended,
+                Err(obstacle) => return Err(chain.error(&obstacle, refusal)),
+            };
             let end = chain.survey.findings.end;
             // The orderers join a channel that never had a second block as a new one.
-            if chain.genesis.is_none() || end.height() > 1 {
+            if chain.genesis.is_none() || end.height() > 1 || restart == Restart::Suspended {
                 chains.push((name, end, restart));
             }
         }
         record.note_chains(chains);
         Ok(())
+    }
+
+    /// Only a Channel's controller ends a suspension. And while a person may yet give the restore up, it
+    /// replaces no volume with later blocks.
+    fn may_suspend(&self, chain: &Chain, obstacle: &Obstacle) -> bool {
+        let findings = &chain.survey.findings;
+        findings.is_awaited_suspended(obstacle)
+            && self.described(&chain.channel).is_some()
+            && self.seen.height(&chain.channel) <= findings.end.height()
     }
 
     /// The chains that a record has decided on.
@@ -174,16 +187,17 @@ impl Later<'_> {
 impl Chain {
     /// What an orderer gets of it; `None` if it gets no ledger.
     pub(super) fn tail(&self, record: &Record, orderer: &str) -> Option<Tail> {
-        let beside_others = match record.restart(&self.channel) {
-            Restart::Together => false,
-            Restart::BesideOthers(chosen) if chosen.contains(orderer) => true,
-            Restart::BesideOthers(_) | Restart::WithoutLedger => return None,
-        };
+        let restart = Some(record.restart(&self.channel)).filter(|it| it.includes(orderer))?;
         let genesis = stream::iter(self.genesis.clone().map(Ok));
         let blocks = genesis.chain(self.survey.blocks());
         let blocks = blocks.map_ok(|block| backup::Record { kind: Some(Kind::Block(block)) });
-        let heading = Store { name: self.channel.clone(), beside_others, ..Store::default() };
-        Some(Tail { heading, blocks: blocks.err_into().boxed() })
+        let beside_others = matches!(restart, Restart::BesideOthers(_));
+        let store = Store { name: self.channel.clone(), beside_others, ..Store::default() };
+        let heading = match restart {
+            Restart::Suspended => Kind::SuspendedStore(store),
+            _ => Kind::Store(store),
+        };
+        Some(Tail { channel: self.channel.clone(), heading, blocks: blocks.err_into().boxed() })
     }
 
     fn error(&self, obstacle: &Obstacle, refusal: fn(String) -> BackupError) -> BackupError {
@@ -191,17 +205,8 @@ impl Chain {
         match (obstacle, self.survey.own_trouble()) {
             (Obstacle::Gap { .. }, Some(trouble)) => BackupError::Waiting(trouble.to_owned()),
             (Obstacle::Gap { .. }, None) => refusal(text),
-            (Obstacle::Led { .. } | Obstacle::ForkedSurvivor { .. }, _) => {
-                BackupError::Waiting(text)
-            }
-            (
-                Obstacle::Unheard { .. }
-                | Obstacle::Forked { .. }
-                | Obstacle::FoundedLater { .. }
-                | Obstacle::UnknownMembers { .. }
-                | Obstacle::Lagging { .. },
-                _,
-            ) => BackupError::Consent(text),
+            _ if obstacle.needs_consent() => BackupError::Consent(text),
+            _ => BackupError::Waiting(text),
         }
     }
 }
@@ -215,7 +220,7 @@ pub(super) fn continued(records: Records, tails: Vec<Tail>) -> Records {
         return only(Kind::End(backup::End {}));
     }
     let mut tails: BTreeMap<String, Tail> =
-        tails.into_iter().map(|tail| (tail.heading.name.clone(), tail)).collect();
+        tails.into_iter().map(|tail| (tail.channel.clone(), tail)).collect();
     // The later blocks of the present channel; `None` while a channel is left out.
     let mut pending: Option<Records> = None;
     let parts = records.map_ok(move |record| {
@@ -223,15 +228,15 @@ pub(super) fn continued(records: Records, tails: Vec<Tail>) -> Records {
         match record.kind {
             Some(Kind::Store(store)) => {
                 parts.extend(pending.take());
-                if let Some(Tail { heading, blocks }) = tails.remove(&store.name) {
-                    parts.push(only(Kind::Store(heading)));
+                if let Some(Tail { heading, blocks, .. }) = tails.remove(&store.name) {
+                    parts.push(only(heading));
                     pending = Some(blocks);
                 }
             }
             Some(Kind::End(end)) => {
                 parts.extend(pending.take());
-                for Tail { heading, blocks } in std::mem::take(&mut tails).into_values() {
-                    parts.extend([only(Kind::Store(heading)), blocks]);
+                for Tail { heading, blocks, .. } in std::mem::take(&mut tails).into_values() {
+                    parts.extend([only(heading), blocks]);
                 }
                 parts.push(only(Kind::End(end)));
             }
@@ -268,8 +273,11 @@ mod tests {
 
     async fn copy_with(tails: &[(char, &str)]) -> Vec<backup::Record> {
         let of = |text: &str| -> Records { stream::iter(records(text)).map(Ok).boxed() };
-        let tails =
-            tails.iter().map(|(name, text)| Tail { heading: heading(*name), blocks: of(text) });
+        let tails = tails.iter().map(|(name, text)| Tail {
+            channel: name.to_string(),
+            heading: Kind::Store(heading(*name)),
+            blocks: of(text),
+        });
         continued(of("a01c012d0."), tails.collect()).try_collect().await.unwrap()
     }
 

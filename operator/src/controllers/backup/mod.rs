@@ -17,6 +17,7 @@ mod request;
 pub mod restore;
 pub mod schedule;
 mod signs;
+mod suspended;
 mod take;
 
 use std::sync::Arc;

@@ -27,6 +27,7 @@ use super::holders::{self, Holder};
 use super::later::Later;
 use super::packages;
 use super::request::Restore;
+use super::suspended;
 use crate::apply::ApplyError;
 use crate::controllers::context::Context;
 use crate::controllers::endpoints;
@@ -81,7 +82,7 @@ async fn advance(context: &Context, object: &LedgerNetwork) -> Result<Duration, 
     let stepped = match (from, &snapshot.network, record.phase) {
         (.., Phase::Declined) => return Ok(LATE),
         (None, ..) => Ok(()),
-        (.., Phase::Done) if record.consoles.is_empty() => Ok(()),
+        _ if record.is_over() => Ok(()),
         _ if snapshot.is_hibernated() => {
             Err(BackupError::Waiting("the network is hibernated".to_owned()))
         }
@@ -90,7 +91,10 @@ async fn advance(context: &Context, object: &LedgerNetwork) -> Result<Duration, 
             let restore = Restore { context, object, from, snapshot: &snapshot, network };
             match phase {
                 Phase::Reading => restore.read(&mut record).await,
-                Phase::Done => consoles::fill(restore, &mut record).await,
+                Phase::Done if record.suspended.is_empty() => {
+                    consoles::fill(restore, &mut record).await
+                }
+                Phase::Done => suspended::follow(restore, &mut record).await,
                 _ => fill::advance(restore, &mut record).await,
             }
         }
@@ -103,9 +107,8 @@ async fn advance(context: &Context, object: &LedgerNetwork) -> Result<Duration, 
     if record != snapshot.restore {
         context.applier.apply(&record.config_map(&namespace, &name), None).await?;
     }
-    let is_over = record.phase == Phase::Done && record.consoles.is_empty();
     Ok(match &record.problem {
-        _ if from.is_none() || is_over && record.holds(from) => LATE,
+        _ if from.is_none() || record.is_over() && record.holds(from) => LATE,
         None => SOON,
         // Each attempt reads the whole backup.
         Some((Cause::Damaged, _)) => SOON * 300,

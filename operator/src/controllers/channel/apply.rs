@@ -31,6 +31,7 @@ use crate::controllers::error::ReconcileError;
 use crate::controllers::group::register::Stored;
 use crate::controllers::programs::are_down;
 use crate::controllers::report::{record_of, refusals, status_of};
+use crate::controllers::snapshot::Snapshot;
 use crate::controllers::stores::select;
 use crate::controllers::update;
 use crate::events::Note;
@@ -66,8 +67,9 @@ pub(super) async fn apply(
     network: &Network,
     planned: &Planned,
     found: &Found,
-    restore: &Record,
+    snapshot: &Snapshot,
 ) -> Result<Result<Applied, Finding>, ReconcileError> {
+    let restore = &snapshot.restore;
     let genesis = match genesis::ensure(context, object, planned, found).await? {
         Ok(genesis) => genesis,
         Err(finding) => return Ok(Err(finding)),
@@ -87,6 +89,7 @@ pub(super) async fn apply(
         never_created: past.never_created,
         record: record.as_ref(),
         successor: planned.successor.as_ref(),
+        accept_loss_at: restore.accepted_loss(snapshot.restore_from(), planned.desired.id.as_str()),
     };
     let mut outcome = match ledger::converge_with(&found.access, &input, &collected).await {
         Ok(outcome) => outcome,

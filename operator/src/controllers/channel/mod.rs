@@ -170,7 +170,7 @@ async fn converge(
     let mut planned = plan::channel(network, channel, &found);
     let certificates = &network.ordering.certificates;
     leavers::sign_for_deleted(context, object, certificates, &mut found, &mut planned).await?;
-    apply::apply(context, object, network, &planned, &found, &snapshot.restore).await
+    apply::apply(context, object, network, &planned, &found, snapshot).await
 }
 
 /// With the policy `Delete` the orderers delete the ledger, and the genesis block is deleted. Peers

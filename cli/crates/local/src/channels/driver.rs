@@ -133,6 +133,7 @@ impl ChannelDriver {
                 never_created: founded.made,
                 record: last.as_ref(),
                 successor: None,
+                accept_loss_at: &local.accept_loss_at,
             };
             let outcome = channel::converge(&signing, &input).boxed().await?;
             // A former member that did not sign would be recorded as another owner, for good.

@@ -13,6 +13,7 @@ use weft_model::text::escaped;
 use weft_plan::Waiting;
 use weft_plan::consortium::exclusion::{NOT_A_MEMBER, OUTDATED_KEYS};
 use weft_plan::facts::OrdererChannel;
+use weft_plan::restore::{CONSENT_NEEDED, OUTDATED};
 
 use crate::error::LocalError;
 
@@ -24,14 +25,14 @@ pub const REFUSED_REMEDY: &str = "if it has left, `weft down` stops its nodes";
 
 const NEEDS_SIGNATURES: &str = "NeedsSignatures";
 /// Reasons of waits that fail a run if they last.
-pub(crate) const FAULTS_IF_LASTING: [&str; 3] =
-    ["UpdateRefused", "ConfigContested", "ChannelFailed"];
+pub(crate) const FAULTS_IF_LASTING: [&str; 4] =
+    ["UpdateRefused", "ConfigContested", "ChannelFailed", CONSENT_NEEDED];
 /// Reasons for which a peer here will not serve without a person's help.
 const PEER_FAULTS: [&str; 2] = [FORKED, "ForeignLedger"];
 /// Reasons of refusals that end when other owners' orderers return.
 const QUORUM_REFUSALS: [&str; 2] = ["QuorumAtRisk", "QuorumLost"];
 /// Reasons for which no transaction is ordered.
-const STALLS: [&str; 2] = ["OrderersNotReady", "NoQuorum"];
+const STALLS: [&str; 4] = ["OrderersNotReady", "NoQuorum", OUTDATED, CONSENT_NEEDED];
 
 /// How far a shared channel is from what the manifest says.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -2,7 +2,8 @@
 //!
 //! Such an orderer has forgotten its later votes and blocks. Started as it is, it would order other
 //! blocks than the partners have. So before it starts, each of its ledgers either gets the later blocks
-//! or is set aside, as [`weft_plan::restore`] decides for clusters too.
+//! or is set aside, as [`weft_plan::restore`] decides for clusters too. While other members do not answer,
+//! it starts suspended, and the channel's driver takes that decision later.
 //!
 //! A [`marker`] shows a copy. A snapshot of the file system keeps the marker intact; then only the
 //! others' later blocks can show it. Every orderer has a marker, because a partner may be admitted after
@@ -65,12 +66,8 @@ impl<'a> Restore<'a> {
         Self { local }
     }
 
-    /// Makes the orderers that do not run safe to start, or fails. The later blocks of the members in
-    /// `accept_loss_at` are given up.
-    pub(crate) async fn resume_copies(
-        &mut self,
-        accept_loss_at: &[String],
-    ) -> Result<(), LocalError> {
+    /// Makes the orderers that do not run safe to start, or fails.
+    pub(crate) async fn resume_copies(&mut self) -> Result<(), LocalError> {
         let orderers: Vec<Node> = self.local.nodes_of(NodeKind::Orderer).cloned().collect();
         let mut markers = Vec::new();
         for orderer in &orderers {
@@ -102,20 +99,20 @@ impl<'a> Restore<'a> {
         }
         if !copied.is_empty() {
             self.unrecord_orderers(&copied)?;
-            self.check_new_channels(accept_loss_at)?;
+            self.check_new_channels()?;
             let seen = self.start_witnesses().await?;
             for channel in channels_at(&copied) {
-                self.resume_channel(&channel, &copied, &seen, accept_loss_at).await?;
+                self.resume_channel(&channel, &copied, &seen).await?;
             }
         }
         Ok(self.renew_markers(&orderers, &markers)?)
     }
 
     /// Checks the manifest's channels that the copy does not know, and that this run would found.
-    fn check_new_channels(&self, accept_loss_at: &[String]) -> Result<(), LocalError> {
+    fn check_new_channels(&self) -> Result<(), LocalError> {
         for Channel { id, sharing, .. } in &self.local.network.channels {
             if sharing.is_founder() && !self.local.layout.genesis(id).exists() {
-                check_founding(id, &self.signs_of_others(id)?, accept_loss_at)
+                check_founding(id, &self.signs_of_others(id)?, &self.local.accept_loss_at)
                     .map_err(|obstacle| held_back(id, &obstacle.explain(CONSENT)))?;
             }
         }
@@ -248,7 +245,6 @@ impl<'a> Restore<'a> {
         channel: &ChannelId,
         copied: &[Node],
         seen: &Observation,
-        accept_loss_at: &[String],
     ) -> Result<(), LocalError> {
         let mut holders: Vec<&Node> = self.local.nodes_of(NodeKind::Orderer).collect();
         holders.retain(|orderer| ledger::channels(orderer).contains(channel));
@@ -257,20 +253,16 @@ impl<'a> Restore<'a> {
         let ends = if are_copies { self.chain_ends(channel, copied).await? } else { Vec::new() };
         let mut resumed = BTreeSet::new();
         if let Some(found @ (source, _)) = longest(&ends) {
-            let (survey, restart) = self.await_restart(found, &ends, seen, accept_loss_at).await?;
-            let beside_others = matches!(restart, Restart::BesideOthers(_));
+            let (survey, restart) = self.await_restart(found, &ends, seen).await?;
             let mut chosen = ends.clone();
-            chosen.retain(|(ledger, _)| match &restart {
-                Restart::WithoutLedger => false,
-                Restart::Together => true,
-                Restart::BesideOthers(names) => names.contains(&ledger.orderer.name),
-            });
-            self.continue_ledgers(&chosen, *source, &survey, beside_others).await?;
+            chosen.retain(|(ledger, _)| restart.includes(&ledger.orderer.name));
+            self.continue_ledgers(&chosen, *source, &survey, &restart).await?;
+            let starts = if restart == Restart::Suspended { "starts suspended" } else { "starts" };
             for (ledger, end) in &chosen {
                 let name = &ledger.orderer.name;
                 let later = survey.findings.end.height() - end.height();
                 let later = counted(usize::try_from(later).unwrap_or(usize::MAX), "later block");
-                self.local.note(&format!("{name} starts from a copy of {channel}, with {later}"));
+                self.local.note(&format!("{name} {starts} from a copy of {channel}, with {later}"));
                 resumed.insert(name.clone());
             }
         }
@@ -312,7 +304,6 @@ impl<'a> Restore<'a> {
         (longest, start): &Found<'_>,
         ends: &[Found<'_>],
         seen: &Observation,
-        accept_loss_at: &[String],
     ) -> Result<(Survey, Restart), LocalError> {
         let channel = start.bundle().channel_id();
         let failed = |why: String| held_back(channel, &why);
@@ -323,6 +314,7 @@ impl<'a> Restore<'a> {
             orderers.insert(orderer.name.clone(), tls);
         }
         let signs = self.signs_of_others(channel)?;
+        let accept_loss_at = &self.local.accept_loss_at;
         let owner = Owner { orderers: &orderers, signs: &signs, accept_loss_at };
         let described =
             self.local.network.channels.iter().find(|described| described.id == *channel);
@@ -351,6 +343,10 @@ impl<'a> Restore<'a> {
                     return Err(failed(format!("{name} does not report which blocks it has")));
                 }
                 (Err(Obstacle::Led { .. }), _) if Instant::now() < deadline => {}
+                (Err(obstacle), _) if survey.findings.is_awaited_suspended(&obstacle) => {
+                    self.local.note(&obstacle.explain(CONSENT));
+                    return Ok((survey, Restart::Suspended));
+                }
                 (Err(obstacle), _) => {
                     let trouble = survey.own_trouble().map(|why| format!("; {why}"));
                     let text = obstacle.explain(CONSENT);
@@ -367,7 +363,7 @@ impl<'a> Restore<'a> {
         ledgers: &[Found<'_>],
         source: Ledger<'_>,
         survey: &Survey,
-        beside_others: bool,
+        restart: &Restart,
     ) -> Result<(), LocalError> {
         let Some(lowest) = ledgers.iter().map(|(_, end)| end.height()).min() else { return Ok(()) };
         let path = self.local.layout.root().join(LATER_BLOCKS);
@@ -383,7 +379,7 @@ impl<'a> Restore<'a> {
         }
         for (ledger, _) in ledgers {
             let input = File::open(&path).map_err(FileError::at("read", &path))?;
-            ledger.resume(input, beside_others).await?;
+            ledger.resume(input, restart).await?;
         }
         Ok(fs::remove_file(&path).map_err(FileError::at("delete", &path))?)
     }

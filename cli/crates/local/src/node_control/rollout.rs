@@ -14,7 +14,7 @@ use crate::progress::Step;
 
 /// Starts the nodes, and returns those that do not get ready.
 pub(crate) async fn start_nodes(local: &mut LocalNetwork) -> Result<Vec<Unready>, LocalError> {
-    Restore::new(local).resume_copies(&[]).await?;
+    Restore::new(local).resume_copies().await?;
     let step_progress = local.progress.clone();
     let step = Step::begin(step_progress.as_ref(), "nodes");
     let mut started = 0;

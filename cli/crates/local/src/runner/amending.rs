@@ -68,7 +68,7 @@ impl Runner {
         local.record_manifest()?;
         // The first admission makes a channel shared: from now on a copy of an orderer must be noticed.
         if local.nodes.iter().all(|node| local.is_running(&node.name)) {
-            Restore::new(&mut local).resume_copies(&[]).await?;
+            Restore::new(&mut local).resume_copies().await?;
         }
         if local.state.running_supervisor().is_none() {
             local.note("no supervisor runs, so nothing follows this decision: run `weft up`");

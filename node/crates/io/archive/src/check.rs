@@ -30,7 +30,7 @@ impl CopyCheck {
                 self.height += 1;
             }
             Some(Kind::End(_)) => self.has_ended = true,
-            Some(Kind::Entries(_) | Kind::PackagePart(_)) | None => {}
+            Some(Kind::Entries(_) | Kind::PackagePart(_) | Kind::SuspendedStore(_)) | None => {}
         }
         Ok(())
     }

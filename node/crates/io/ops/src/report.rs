@@ -8,7 +8,7 @@ use tokio::task::{JoinError, spawn_blocking};
 use weft_config::relation::Refusal;
 use weft_config::{Bundle, ConsensusState};
 use weft_protos::link;
-use weft_report::{ChannelReport, Fault, NodeReport, Role, Rules, Sighting, Standing};
+use weft_report::{ChannelReport, Doubt, Fault, NodeReport, Role, Rules, Sighting, Standing};
 use weft_rpc::contacts::{Answer, Contacts};
 
 type Section = Arc<dyn Fn(&mut NodeReport) + Send + Sync>;
@@ -104,6 +104,7 @@ pub fn sighting(answer: Answer, channel: &str, rules: &Rules) -> Sighting {
         has_leader: standing.has_leader,
         reaches: consenters(&standing.reaches),
         awaits: consenters(&standing.awaits),
+        doubt: Doubt::named(&standing.doubt),
     })
 }
 
@@ -126,6 +127,7 @@ pub fn to_message(standing: Standing) -> link::Standing {
         has_leader: standing.has_leader,
         reaches: standing.reaches.into_iter().collect(),
         awaits: standing.awaits.into_iter().collect(),
+        doubt: standing.doubt.map(Doubt::word).unwrap_or_default().to_owned(),
     }
 }
 
@@ -143,6 +145,7 @@ mod tests {
             has_leader: true,
             reaches: ["a:1".to_owned()].into(),
             awaits: BTreeSet::new(),
+            doubt: Some(Doubt::Suspended),
         };
         let mut sent = to_message(honest.clone());
         sent.reaches.push("all is well".to_owned());

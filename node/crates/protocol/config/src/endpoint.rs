@@ -3,6 +3,7 @@
 use std::fmt;
 
 use weft_base::address::{HostPort, join};
+use weft_types::MspId;
 
 /// A host and a port, written `host:port`, or `[address]:port` for IPv6.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -53,9 +54,49 @@ impl fmt::Display for Endpoint {
     }
 }
 
+/// A peer that an orderer compares its ledger with: `host:port` for one of the orderer's owner, and
+/// `MSPID@host:port` for one of another owner.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PeerAddress {
+    /// The other owner's member.
+    pub member: Option<MspId>,
+    /// Where the peer serves.
+    pub endpoint: Endpoint,
+}
+
+impl std::str::FromStr for PeerAddress {
+    type Err = EndpointError;
+
+    fn from_str(text: &str) -> Result<Self, EndpointError> {
+        let named = text.split_once('@').and_then(|(id, at)| Some((MspId::new(id).ok()?, at)));
+        let (member, address) = named.map_or((None, text), |(id, at)| (Some(id), at));
+        Ok(Self { member, endpoint: address.parse()? })
+    }
+}
+
+impl fmt::Display for PeerAddress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.member {
+            Some(member) => write!(f, "{member}@{}", self.endpoint),
+            None => self.endpoint.fmt(f),
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use super::Endpoint;
+    use super::{Endpoint, PeerAddress};
+
+    #[test]
+    fn a_members_host_cannot_make_its_peer_pass_for_the_owners() {
+        for (text, member) in
+            [("a:1", None), ("AMSP@[::1]:1", Some("AMSP")), ("A@B@a:1", Some("A"))]
+        {
+            let peer: PeerAddress = text.parse().unwrap();
+            assert_eq!(peer.member.as_ref().map(|id| id.as_str()), member);
+            assert_eq!(peer.to_string(), text);
+        }
+    }
 
     #[test]
     fn reads_and_writes() {

@@ -57,7 +57,7 @@ pub use consensus::{
     BftConsenter, BftOptions, Consensus, KafkaConfig, PaxosConfig, PaxosOptions, RaftConfig,
     RaftConsenter, RaftOptions, WorkConfig, WorkOptions,
 };
-pub use endpoint::Endpoint;
+pub use endpoint::{Endpoint, PeerAddress};
 pub use error::ConfigError;
 pub use idemix::IdemixMember;
 pub use orderer::{BatchSize, ConsensusState, OrdererConfig, OrdererOrg};

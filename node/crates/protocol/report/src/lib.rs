@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 pub use channel::{Archive, ChannelReport, Endorsers, Fault, Holdings, Submitting};
-pub use ordering::{Role, Rules, Sighting, Standing};
+pub use ordering::{Doubt, Role, Rules, Sighting, Standing};
 
 /// The report of one node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -53,6 +53,38 @@ impl Role {
     }
 }
 
+/// Why an orderer orders nothing while its ledger may be an old copy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Doubt {
+    /// A peer has a later block, which no orderer gives it.
+    Outdated,
+    /// It has stopped voting, and waits for the later blocks.
+    Suspended,
+    /// It finds that out within seconds.
+    #[serde(other)]
+    Asking,
+}
+
+impl Doubt {
+    /// Its name in an orderer's answers.
+    #[must_use]
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Asking => "asking",
+            Self::Outdated => "outdated",
+            Self::Suspended => "suspended",
+        }
+    }
+
+    /// The doubt of this name; `None` for the empty name.
+    #[must_use]
+    pub fn named(word: &str) -> Option<Self> {
+        let lasting = [Self::Outdated, Self::Suspended].into_iter().find(|it| it.word() == word);
+        (!word.is_empty()).then(|| lasting.unwrap_or(Self::Asking))
+    }
+}
+
 /// An orderer's account of its part in a channel.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
@@ -69,6 +101,9 @@ pub struct Standing {
     pub reaches: BTreeSet<String>,
     /// The addresses of the consenters whose answer it still awaits.
     pub awaits: BTreeSet<String>,
+    /// Whether its ledger may be an old copy.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub doubt: Option<Doubt>,
 }
 
 /// What a node has last seen of an orderer on a channel.

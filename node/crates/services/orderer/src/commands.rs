@@ -2,7 +2,7 @@
 //!
 //! | Path below `/participation/v1/channels/{id}` | Method | Body |
 //! | --- | --- | --- |
-//! | `/peers` | PUT | the addresses of the owner's peers, as a JSON list |
+//! | `/peers` | PUT | a JSON list: `host:port` for the owner's peers, `MSPID@host:port` for others' |
 //! | `/suspend` | POST | |
 //! | `/blocks` | POST | the next block of a suspended channel |
 //! | `/resume` | POST | `{"besideOthers":false}` |
@@ -18,7 +18,7 @@ use axum::routing::{post, put};
 use axum::{Json, Router};
 use bytes::Bytes;
 use serde::Deserialize;
-use weft_config::Endpoint;
+use weft_config::PeerAddress;
 use weft_ordering::chain::Command;
 use weft_ordering::store::Restored;
 use weft_protos::common::Status;
@@ -48,7 +48,7 @@ async fn peers(
     if peers.len() > MAX_PEERS {
         return failure(StatusCode::BAD_REQUEST, format_args!("more than {MAX_PEERS} peers"));
     }
-    match peers.iter().try_for_each(|address| address.parse::<Endpoint>().map(drop)) {
+    match peers.iter().try_for_each(|address| address.parse::<PeerAddress>().map(drop)) {
         Ok(()) => obey(&registrar, &id, Command::Peers(peers)).await,
         Err(error) => failure(StatusCode::BAD_REQUEST, error),
     }

@@ -40,7 +40,6 @@ use prost::Message as _;
 use serde_json::{Value, json};
 use weft_channels::JoinRefused;
 use weft_config::evidence::Equivocation;
-use weft_ordering::chain::Doubt;
 use weft_ordering::join::JoinError;
 use weft_protos::ext::decode;
 use weft_types::ChannelId;
@@ -140,11 +139,8 @@ fn describe(info: &ChannelInfo, genesis: Option<String>) -> Value {
     if let Some(trouble) = &info.trouble {
         shown["unavailable"] = trouble.as_str().into();
     }
-    match info.doubt {
-        Some(Doubt::Asking) => shown["doubt"] = "asking".into(),
-        Some(Doubt::Outdated { .. }) => shown["doubt"] = "outdated".into(),
-        Some(Doubt::Suspended) => shown["doubt"] = "suspended".into(),
-        None => {}
+    if let Some(doubt) = info.doubt {
+        shown["doubt"] = doubt.reported().word().into();
     }
     if let Some(peers) = &info.peers {
         shown["peers"] = peers.as_slice().into();

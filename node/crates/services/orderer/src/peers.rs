@@ -1,4 +1,4 @@
-//! Asks the owner's peers for a block that this orderer lacks. The channel's core judges the answers.
+//! Asks the members' peers for a block that this orderer lacks. The channel's core judges the answers.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -6,13 +6,13 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use futures::future::join_all;
 use tokio::time::timeout;
-use weft_config::Bundle;
+use weft_config::{Bundle, PeerAddress};
 use weft_ops::report::{quorum_runs, rules, sighting};
 use weft_ordering::chain::{PeerAnswer, PeerAnswers};
 use weft_protos::common::{Block, Status};
 use weft_protos::peer::deliver_client::DeliverClient;
 use weft_protos::peer::deliver_response::Type;
-use weft_rpc::connect::Endpoint;
+use weft_rpc::connect::{Endpoint, EndpointTls, Roots};
 use weft_types::seek::{Position, Seek};
 use weft_types::{BlockNumber, ChannelId};
 
@@ -24,7 +24,7 @@ const PATIENCE: Duration = Duration::from_secs(3);
 /// A header with the signatures of many consenters.
 const MAX_ANSWER_BYTES: usize = 4 << 20;
 
-/// Asks all at once. Where one is silent, it also asks whether the other consenters order.
+/// Asks all at once. Unless all have nothing, it also asks whether the other consenters order.
 pub(crate) async fn ask(
     context: Arc<Context>,
     bundle: Arc<Bundle>,
@@ -35,7 +35,7 @@ pub(crate) async fn ask(
     let asked = peers.iter().map(|peer| timeout(PATIENCE, answer(&context, channel, peer, number)));
     let answers = join_all(asked).await.into_iter();
     let answers = Vec::from_iter(answers.map(|answer| answer.unwrap_or(PeerAnswer::Silent)));
-    if answers.iter().any(|answer| matches!(answer, PeerAnswer::Silent)) {
+    if !answers.iter().all(|answer| matches!(answer, PeerAnswer::Nothing)) {
         context.contacts.refresh().await;
     }
     let rules = rules(&bundle).unwrap_or_default();
@@ -70,7 +70,10 @@ async fn header(
     at: Position,
 ) -> Result<Block, Option<Status>> {
     let call = async {
-        let transport = context.pool.get(&Endpoint::tls(peer.to_owned())).ok()?;
+        let PeerAddress { member, endpoint } = peer.parse().ok()?;
+        let roots = member.map_or(Roots::Node, |member| Roots::Of(vec![member]));
+        let tls = Some(EndpointTls { roots, ..EndpointTls::default() });
+        let transport = context.pool.get(&Endpoint { address: endpoint.to_string(), tls }).ok()?;
         let mut client = DeliverClient::new(transport).max_decoding_message_size(MAX_ANSWER_BYTES);
         // A request that stayed open would keep its slot at the peer for as long as the connection.
         let request = signed(context, channel, Seek::header(at)).ok()?.take(1);

@@ -64,7 +64,7 @@ pub struct ChannelInfo {
     pub trouble: Option<String>,
     /// Whether its ledger is in doubt.
     pub doubt: Option<Doubt>,
-    /// The addresses of the owner's peers; `None` while the channel does not run.
+    /// The peers that it compares its ledger with; `None` while the channel does not run.
     pub peers: Option<Vec<String>>,
     /// Why it has failed.
     pub failure: Option<String>,

@@ -17,7 +17,7 @@ pub fn of(
 ) -> Standing {
     let is_troubled = status.failure.is_some() || status.trouble.is_some();
     if is_troubled || status.doubt.is_some() || status.has_unlisted_keys || status.onboarding {
-        return Standing { role: Role::Observer, ..own };
+        return Standing { role: Role::Observer, doubt: status.doubt.map(Doubt::reported), ..own };
     }
     let mut standing = own;
     let address = status.node.and_then(&address_of);

@@ -6,7 +6,7 @@
 //! wrote a log, and the consensus type of that; `equivocation` with a consenter's id (u32,
 //! big-endian), the proof against it; `flushed`, empty, written at a shutdown; `restored`, the height
 //! (u64, big-endian) at which all consenters began again from a copy; `resumed`, the same where other
-//! consenters kept their logs; `peers`, the addresses of the owner's peers, one in a line; `suspended`,
+//! consenters kept their logs; `peers`, the peers to ask for later blocks, one in a line; `suspended`,
 //! empty, while the orderer waits for the blocks that an old copy lacks.
 
 use std::collections::VecDeque;
@@ -334,7 +334,7 @@ impl ChainStore {
         self.kv.write(batch, Durability::Synced).map_err(kv("write the proof against a consenter"))
     }
 
-    /// The addresses of the owner's peers.
+    /// The peers to ask for later blocks.
     ///
     /// # Errors
     /// [`StoreError::Kv`].

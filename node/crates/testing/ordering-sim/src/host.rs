@@ -24,7 +24,7 @@ pub struct Fetch {
     pub asked: Option<(Source, u64)>,
 }
 
-/// An orderer asks its owner's peers for a block.
+/// An orderer asks peers for a block.
 pub struct Question {
     pub host: u64,
     pub life: u64,

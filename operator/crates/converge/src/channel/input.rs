@@ -39,4 +39,6 @@ pub struct ChannelInput<'a> {
     pub record: Option<&'a ManifestRecord>,
     /// The organization that the orderers here are to give the channel to.
     pub successor: Option<&'a Successor>,
+    /// The MSP ids whose later blocks a person has given up, for orderers that wait for them now.
+    pub accept_loss_at: &'a [String],
 }

@@ -7,19 +7,22 @@ use std::time::Duration;
 use futures::future::join_all;
 use futures::{StreamExt as _, TryStreamExt as _};
 use weft_client::ClientError;
-use weft_config::Bundle;
+use weft_config::{Bundle, PeerAddress};
 use weft_crypto::Certificate;
 use weft_model::text::report;
 use weft_plan::Waiting;
 use weft_plan::consenters::{Chain, Standing};
 use weft_plan::facts::Observation;
 use weft_plan::restore::{
-    ChainEnd, OUTDATED, Obstacle, Owner, Renewal, Restart, SITUATION, Signs, decide, renewal,
+    CONSENT_NEEDED, ChainEnd, OUTDATED, Obstacle, Owner, Renewal, Restart, SITUATION, Signs,
+    decide, renewal,
 };
 use weft_types::ChannelId;
 use weft_types::seek::Position;
 
+use super::elsewhere::anchor_peers;
 use super::input::ChannelInput;
+use super::others::header;
 use crate::access::Access;
 use crate::node_ref::NodeRef;
 use crate::nodes::{Answer, Command};
@@ -27,7 +30,11 @@ use crate::observe::observe_channel;
 use crate::restore::{Restoring, Survey};
 
 /// How a person accepts a loss.
-const CONSENT: &str = "a restore that names them; see docs/runbooks/OrderersOutdated.md";
+const CONSENT: &str =
+    "`weft up --accept-loss-at MSPID`, or in a cluster with a restore that names them";
+/// The most anchor peers of another member, and the most peers in all, that an orderer asks.
+const MAX_ANCHOR_PEERS: usize = 3;
+const MAX_PEERS: usize = 256;
 
 /// The longest wait for one block.
 const SILENCE: Duration = Duration::from_secs(60);
@@ -39,6 +46,8 @@ pub(super) struct Ledgers<'a> {
     /// The newest config.
     pub(super) bundle: &'a Bundle,
     pub(super) seen: &'a Observation,
+    /// The orderers that are not run here.
+    pub(super) elsewhere: &'a [NodeRef],
 }
 
 /// An orderer with the end of its chain.
@@ -56,6 +65,19 @@ enum Hindrance {
          docs/runbooks/OrderersOutdated.md"
     )]
     OthersOutdated,
+    #[error(
+        "{0} has other blocks than the orderers that go on, and may have their last copy; see \
+         docs/runbooks/ChannelForked.md"
+    )]
+    OtherBranch(String),
+}
+
+impl Hindrance {
+    fn waiting(&self) -> Waiting {
+        let needs_consent = matches!(self, Self::Obstacle(obstacle) if obstacle.needs_consent());
+        let reason = if needs_consent { CONSENT_NEEDED } else { OUTDATED };
+        Waiting::new(reason, format!("{SITUATION}: {}", report(self)))
+    }
 }
 
 impl Ledgers<'_> {
@@ -71,9 +93,24 @@ impl Ledgers<'_> {
         self.input.peers.iter().filter(is_member)
     }
 
+    /// The first anchor peers of each member that runs elsewhere.
+    fn others_peers(&self) -> Vec<String> {
+        let is_elsewhere =
+            |org: &weft_config::Organization| !self.access.signs_for(org.msp_id.as_str());
+        let all = anchor_peers(self.access, self.bundle, is_elsewhere);
+        let of_members = all.chunk_by(|one, next| one.msp_id == next.msp_id);
+        let first = of_members.flat_map(|peers| peers.iter().take(MAX_ANCHOR_PEERS));
+        let address = |peer: &NodeRef| PeerAddress {
+            member: Some(peer.msp_id.clone()),
+            endpoint: peer.endpoint.clone(),
+        };
+        first.map(|peer| address(peer).to_string()).collect()
+    }
+
     /// Tells each orderer here the peers, unless it knows them. The next call repeats what has failed.
     pub(super) async fn name_peers(&self) {
-        let peers: Vec<String> = self.peers().map(NodeRef::inner_address).collect();
+        let own = self.peers().map(NodeRef::inner_address);
+        let peers = Vec::from_iter(own.chain(self.others_peers()).take(MAX_PEERS));
         let is_unaware = |node: &&NodeRef| {
             let chain = self.seen.chain(&node.name, self.id().as_str());
             chain.and_then(|chain| chain.peers.as_ref()).is_some_and(|known| *known != peers)
@@ -97,10 +134,10 @@ impl Ledgers<'_> {
         let done = match next {
             Renewal::Needless => return None,
             Renewal::Wait(waiting) => return Some(Err(waiting)),
-            Renewal::Leave(names) => self.leave(&self.named(&names)).await.map_err(Hindrance::Node),
+            Renewal::Leave(names) => self.give_way(&self.named(&names)).await,
             Renewal::Restart(names) => Box::pin(self.restart(&self.named(&names))).await,
         };
-        Some(done.map_err(|why| Waiting::new(OUTDATED, format!("{SITUATION}: {}", report(&why)))))
+        Some(done.map_err(|hindrance| hindrance.waiting()))
     }
 
     async fn with_present_heights(&self, standings: &[Standing]) -> Vec<Standing> {
@@ -117,6 +154,23 @@ impl Ledgers<'_> {
         names.iter().filter_map(find).collect()
     }
 
+    /// Has orderers leave a channel that goes on without them. One keeps its ledger if all other orderers
+    /// that answer have another block in the place of its newest.
+    async fn give_way(&self, orderers: &[&NodeRef]) -> Result<String, Hindrance> {
+        let all = self.input.orderers.iter().chain(self.elsewhere);
+        let staying = Vec::from_iter(all.filter(|node| !orderers.contains(node)));
+        for node in orderers {
+            let own = header(self.access, node, self.id(), Position::Newest).await?.header;
+            let at = Position::Block(own.as_ref().map_or(0, |header| header.number));
+            let asked = staying.iter().map(|other| header(self.access, other, self.id(), at));
+            let theirs = Vec::from_iter(join_all(asked).await.into_iter().flatten());
+            if !theirs.is_empty() && theirs.iter().all(|block| block.header != own) {
+                return Err(Hindrance::OtherBranch(node.name.clone()));
+            }
+        }
+        Ok(self.leave(orderers).await?)
+    }
+
     async fn leave(&self, orderers: &[&NodeRef]) -> Answer<String> {
         for node in orderers {
             self.command(node, Command::Leave).await?;
@@ -128,7 +182,10 @@ impl Ledgers<'_> {
     /// that no longer grow.
     async fn restart(&self, orderers: &[&NodeRef]) -> Result<String, Hindrance> {
         match self.survey(&self.holders(orderers).await?).await {
-            Ok(_) | Err(Hindrance::Obstacle(Obstacle::Led { are_lagging: false, .. })) => {}
+            Ok(_) => {}
+            Err(Hindrance::Obstacle(
+                Obstacle::Led { are_lagging: false, .. } | Obstacle::Awaited { .. },
+            )) => {}
             Err(hindrance) => return Err(hindrance),
         }
         for node in orderers {
@@ -137,11 +194,7 @@ impl Ledgers<'_> {
         let holders = self.holders(orderers).await?;
         let (survey, restart) = self.survey(&holders).await?;
         let (chosen, others): (Vec<&Holder<'_>>, Vec<&Holder<'_>>) =
-            holders.iter().partition(|(node, _)| match &restart {
-                Restart::WithoutLedger => false,
-                Restart::Together => true,
-                Restart::BesideOthers(names) => names.contains(&node.name),
-            });
+            holders.iter().partition(|(node, _)| restart.includes(&node.name));
         let others: Vec<&NodeRef> = others.into_iter().map(|(node, _)| *node).collect();
         if chosen.is_empty() {
             return Err(Hindrance::OthersOutdated);
@@ -183,7 +236,8 @@ impl Ledgers<'_> {
 
     /// Asks all nodes for the blocks after the longest of these chains, and decides how they return.
     async fn survey(&self, holders: &[Holder<'_>]) -> Result<(Survey, Restart), Hindrance> {
-        let ChannelInput { desired, ordering, signers, peers, record, .. } = self.input;
+        let ChannelInput { desired, ordering, signers, peers, record, accept_loss_at, .. } =
+            self.input;
         let (longest, end) = &holders[0];
         let access =
             &self.access.trusting_invitation(ordering, desired.sharing.invitation.as_ref());
@@ -206,7 +260,7 @@ impl Ledgers<'_> {
         if record.is_some_and(|record| record.shared) {
             signs.add("the channel has had another owner".to_owned());
         }
-        let owner = Owner { orderers: &orderers, signs: &signs, accept_loss_at: &[] };
+        let owner = Owner { orderers: &orderers, signs: &signs, accept_loss_at };
         match decide(&survey.findings, owner)? {
             // If they went on, nothing would have to begin again. A ledger here may be the longest.
             Restart::WithoutLedger => Err(Hindrance::OthersOutdated),

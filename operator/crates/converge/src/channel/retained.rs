@@ -61,6 +61,7 @@ pub async fn keep_consenters(
         never_created: false,
         record: None,
         successor: None,
+        accept_loss_at: &[],
     };
     Run::start(access, input, &[]).await?.keep_consenters().await
 }

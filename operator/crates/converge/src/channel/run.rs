@@ -299,8 +299,8 @@ impl<'a> Run<'a> {
     }
 
     fn ledgers(&self) -> Ledgers<'_> {
-        let view = &self.view;
-        Ledgers { access: &view.access, input: view.input, bundle: view.bundle(), seen: &view.seen }
+        let View { access, input, seen, elsewhere, .. } = &self.view;
+        Ledgers { access, input: *input, bundle: self.view.bundle(), seen, elsewhere }
     }
 
     fn unserved(&self) -> Waiting {

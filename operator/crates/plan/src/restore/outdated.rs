@@ -6,9 +6,9 @@
 //! are too few to end that quarantine.
 
 use weft_config::Bundle;
-use weft_model::channel_config::seats;
+use weft_model::channel_config::seats::{self, Consenter};
 
-use super::restart::has_quorum;
+use super::restart::{can_replace_others, has_quorum};
 use crate::Waiting;
 use crate::consenters::{Chain, Standing};
 use crate::facts::{Doubt, OrdererChannel};
@@ -59,7 +59,9 @@ pub fn renewal(
         return wait(format!("{peer} does not report which blocks it has"));
     }
     let known = own.iter().filter_map(|one| Some(chain(one)?.height)).fold(at_peers, u64::max);
-    if goes_on(bundle, orderers, known) {
+    // A suspended orderer returns under a new id only if the others can remove its earlier one.
+    let suffice = if suspended.is_empty() { has_quorum } else { can_replace_others };
+    if goes_on(bundle, orderers, known, suffice) {
         // One that leads by an old config takes no blocks from the present leader. A true leader
         // may lack one block, if it stopped before it wrote what it had proposed.
         let is_apart = |it: &OrdererChannel| {
@@ -100,13 +102,18 @@ fn are_stranded(bundle: &Bundle, own: &[&Standing]) -> bool {
     voters.len() < consenters.len() && !has_quorum(bundle, &consenters, &voters)
 }
 
-/// Whether the consenters without a doubt are a quorum, and one of them has all `known` blocks.
-fn goes_on(bundle: &Bundle, orderers: &[Standing], known: u64) -> bool {
+/// Whether the consenters without a doubt `suffice`, and one of them has all `known` blocks.
+fn goes_on(
+    bundle: &Bundle,
+    orderers: &[Standing],
+    known: u64,
+    suffice: fn(&Bundle, &[Consenter], &[&Consenter]) -> bool,
+) -> bool {
     let is_sure = |chain: &&OrdererChannel| chain.doubt.is_none() && chain.takes_part(known);
     let sure = orderers.iter().filter_map(|one| Some((one, chain(one).filter(is_sure)?)));
     let sure: Vec<(&Standing, &OrdererChannel)> = sure.collect();
     let consenters = seats::consenters(bundle);
     let mut voters = Vec::from_iter(&consenters);
     voters.retain(|consenter| sure.iter().any(|(one, _)| one.endpoint == consenter.endpoint));
-    sure.iter().any(|(_, chain)| chain.height >= known) && has_quorum(bundle, &consenters, &voters)
+    sure.iter().any(|(_, chain)| chain.height >= known) && suffice(bundle, &consenters, &voters)
 }

@@ -1,7 +1,7 @@
 //! Which restored orderers get the ledger of a channel, and whether they may begin.
 //!
 //! A restored orderer has forgotten its votes. A *survivor* is a consenter of another owner that
-//! answers, and so has kept its own.
+//! answers and has no doubt of its ledger, and so has kept its own.
 //!
 //! 1. If the survivors have a quorum, no restored orderer gets the ledger. Each is removed from the
 //!    consenters, and returns under a new id. No block can be lost, so no answer is awaited.
@@ -12,6 +12,9 @@
 //! 4. With survivors, only as many get the ledger as a quorum needs besides them. Every quorum then
 //!    includes all survivors, and nothing is decided against a promise that one of them made. The
 //!    other restored orderers return as in rule 1.
+//! 5. Several owners may restore at once. Their orderers wait suspended, and answer for their blocks. Once
+//!    all old copies are suspended, the owners follow rules 1 to 4 one at a time, in the order of their
+//!    consenters in the config. Those that have begun again are the next one's survivors.
 //!
 //! In rules 2 to 4, a node whose ledger is on another branch has blocks that the restored chain can
 //! never get. A person accepts that loss too, and such a consenter must not run.
@@ -30,11 +33,11 @@ use weft_model::text::escaped;
 use weft_types::{ChannelId, MspId};
 
 use super::chain::ChainEnd;
+use super::obstacle::{Obstacle, unknown_members};
 use super::others::{Others, Source};
 use super::signs::Signs;
-use crate::consortium::exclusion::OUTDATED_KEYS;
 use crate::consortium::seating::quorum_of;
-use crate::facts::OrdererChannel;
+use crate::facts::{Doubt, OrdererChannel};
 
 /// The most characters of another node's error that are shown.
 const MAX_REASON: usize = 200;
@@ -52,6 +55,8 @@ pub struct Findings {
     pub heights: BTreeMap<Source, u64>,
     /// Their orderers that have a leader.
     pub led: BTreeSet<Source>,
+    /// Their orderers whose ledgers may be old copies too.
+    pub doubts: BTreeMap<Source, Doubt>,
     /// Why a node reported no height, or why its next block was not taken.
     pub failures: BTreeMap<Source, String>,
     /// The nodes on another branch, the owner's peers included, each with a block that differs.
@@ -78,162 +83,9 @@ pub enum Restart {
     Together,
     /// These get the ledger, and continue beside the survivors.
     BesideOthers(BTreeSet<String>),
-}
-
-/// Why they may not return yet.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Obstacle {
-    /// Members may have later blocks.
-    #[error(
-        "failed to ask {} for later blocks of {channel}: their transactions from block {height} on \
-         may be lost, which would leave their nodes on a fork",
-        names(.members)
-    )]
-    Unheard {
-        /// The channel.
-        channel: ChannelId,
-        /// The height from which the orderers would continue.
-        height: u64,
-        /// The members, each with the reason.
-        members: BTreeMap<MspId, String>,
-        /// Whether every call failed. A refused certificate can look like a node that is down.
-        may_be_locked_out: bool,
-    },
-    /// Ledgers are on another branch than the backup.
-    #[error(
-        "the restored chain of {channel} is not the one at {}: their transactions on the other \
-         branch would be lost",
-        names(.members)
-    )]
-    Forked {
-        /// The channel.
-        channel: ChannelId,
-        /// The members, each with its node and a block that differs.
-        members: BTreeMap<MspId, String>,
-    },
-    /// A survivor would continue another branch.
-    #[error(
-        "orderer {} is on another branch of {channel}: its owner must stop it and set its ledger \
-         aside",
-        .orderer.endpoint
-    )]
-    ForkedSurvivor {
-        /// The channel.
-        channel: ChannelId,
-        /// The survivor.
-        orderer: Source,
-    },
-    /// Members may have joined later, and nothing names them.
-    #[error(
-        "the restored config of {channel} has no other member to ask, but {sign}: if one was \
-         admitted later, all transactions from block {height} on are lost, and the channel forks"
-    )]
-    UnknownMembers {
-        /// The channel.
-        channel: ChannelId,
-        /// The height from which the orderers would continue.
-        height: u64,
-        /// Why the channel may have other members.
-        sign: String,
-    },
-    /// The channel may have been founded after the backup, and may live on at other owners.
-    #[error(
-        "the backup lacks {channel}, but {sign}: if it was founded and shared after the backup, \
-         founding it again forks it"
-    )]
-    FoundedLater {
-        /// The channel.
-        channel: ChannelId,
-        /// Why the channel may have other members.
-        sign: String,
-    },
-    /// A peer of the owner has blocks that the orderers cannot get.
-    #[error("no peer has all blocks of {channel} from {first} to {last}")]
-    Gap {
-        /// The channel.
-        channel: ChannelId,
-        /// The first block that is missing.
-        first: u64,
-        /// The last one.
-        last: u64,
-    },
-    /// A leader has not noticed the loss yet, or consenters run that were taken for lost.
-    #[error("orderer {} still has a leader of {channel}", .orderer.endpoint)]
-    Led {
-        /// The channel.
-        channel: ChannelId,
-        /// A survivor.
-        orderer: Source,
-        /// Whether no survivor has the newest block, which would be the next obstacle.
-        are_lagging: bool,
-    },
-    /// No survivor has the newest block, so the next leader could replace it.
-    #[error(
-        "{channel} has {height} blocks, but orderer {} has only {has} and would order others: its \
-         owner must stop it and set its ledger aside, and then the loss at {} must be accepted",
-        .orderer.endpoint, .orderer.msp_id
-    )]
-    Lagging {
-        /// The channel.
-        channel: ChannelId,
-        /// Its number of blocks.
-        height: u64,
-        /// The survivor with most blocks.
-        orderer: Source,
-        /// Its number of blocks.
-        has: u64,
-    },
-}
-
-impl Obstacle {
-    /// The obstacle with its remedy and its causes. `consent` says how a person accepts a loss.
-    pub fn explain(&self, consent: &str) -> String {
-        match self {
-            Obstacle::Unheard { members, may_be_locked_out: true, .. } => format!(
-                "{self}; wait for them, use a newer backup, or accept the loss with {consent}. If \
-                 their nodes run, neither waiting nor accepting helps; {OUTDATED_KEYS} ({})",
-                reasons(members)
-            ),
-            Obstacle::Unheard { members, .. } => format!(
-                "{self}; wait for them, use a newer backup, or accept the loss with {consent} ({})",
-                reasons(members)
-            ),
-            Obstacle::Forked { members, .. } => format!(
-                "{self}; use a backup of their branch or from before the fork, or accept the loss \
-                 with {consent} ({})",
-                reasons(members)
-            ),
-            Obstacle::ForkedSurvivor { .. } => self.to_string(),
-            Obstacle::UnknownMembers { channel, .. } => format!(
-                "{self}; use a backup from after the admission, or accept the loss at {} with \
-                 {consent}",
-                unknown_members(channel)
-            ),
-            Obstacle::FoundedLater { channel, .. } => format!(
-                "{self}; use a later backup, or accept the loss at {} with {consent}",
-                unknown_members(channel)
-            ),
-            Obstacle::Gap { .. } => format!(
-                "{self}: use a newer backup, or save the peers' volumes and replace the peers too"
-            ),
-            Obstacle::Led { .. } => format!("{self}: if that lasts, stop the earlier orderers"),
-            Obstacle::Lagging { .. } => format!("{self} with {consent}"),
-        }
-    }
-}
-
-/// The name under which a person accepts the loss at a channel's unknown members. It has the form of
-/// an MSP id, and covers no other channel.
-fn unknown_members(channel: &ChannelId) -> String {
-    format!("unknown.{channel}")
-}
-
-fn names(members: &BTreeMap<MspId, String>) -> String {
-    members.keys().map(MspId::as_str).collect::<Vec<_>>().join(", ")
-}
-
-fn reasons(members: &BTreeMap<MspId, String>) -> String {
-    members.values().map(String::as_str).collect::<Vec<_>>().join("; ")
+    /// All get the ledger, and only [answer for it](Findings::is_awaited_suspended). The rest is decided
+    /// while they run.
+    Suspended,
 }
 
 /// Decides by the rules of this module.
@@ -244,9 +96,12 @@ pub fn decide(findings: &Findings, owner: Owner<'_>) -> Result<Restart, Obstacle
     let bundle = findings.end.bundle();
     let others = findings.others();
     let consenters = seats::consenters(bundle);
-    let survivors: Vec<&Consenter> =
-        consenters.iter().filter(|consenter| findings.height_of(consenter).is_some()).collect();
-    if has_quorum(bundle, &consenters, &survivors) {
+    let has_survived = |consenter: &&Consenter| {
+        let answer = findings.height_of(consenter);
+        answer.is_some_and(|(_, source)| !findings.doubts.contains_key(&source))
+    };
+    let survivors: Vec<&Consenter> = consenters.iter().filter(has_survived).collect();
+    if can_replace_others(bundle, &consenters, &survivors) {
         return Ok(Restart::WithoutLedger);
     }
     findings.check_complete(owner)?;
@@ -255,6 +110,7 @@ pub fn decide(findings: &Findings, owner: Owner<'_>) -> Result<Restart, Obstacle
     if own.is_empty() && !orders_solo(others, &consenters) {
         return Ok(Restart::WithoutLedger);
     }
+    findings.check_turn(&consenters, owner)?;
     if survivors.is_empty() {
         return Ok(Restart::Together);
     }
@@ -290,7 +146,55 @@ pub fn usual_lead(others: Others<'_>) -> Option<u64> {
     (!has_quorum(others.bundle, &consenters, &theirs)).then_some(OrdererChannel::LAG)
 }
 
+impl Restart {
+    /// Whether the orderer of this name gets the ledger.
+    pub fn includes(&self, orderer: &str) -> bool {
+        match self {
+            Restart::WithoutLedger => false,
+            Restart::Together | Restart::Suspended => true,
+            Restart::BesideOthers(names) => names.contains(orderer),
+        }
+    }
+}
+
+impl Owner<'_> {
+    fn has_given_up(self, msp_id: &MspId) -> bool {
+        self.accept_loss_at.iter().any(|id| id == msp_id.as_str())
+    }
+}
+
 impl Findings {
+    /// Whether the restored orderers start suspended in spite of this obstacle: other owners may be
+    /// waiting for their answer too. Only what the config shows can be decided later, without the signs.
+    pub fn is_awaited_suspended(&self, obstacle: &Obstacle) -> bool {
+        let organizations = self.end.bundle().organizations();
+        let is_known = |msp_id: &MspId| organizations.iter().any(|org| org.msp_id == *msp_id);
+        match obstacle {
+            Obstacle::Unheard { members, .. } => members.keys().all(is_known),
+            Obstacle::Comparing { .. } | Obstacle::Awaited { .. } => true,
+            _ => false,
+        }
+    }
+
+    /// Checks that no other owner has a step of rule 5 to take first.
+    fn check_turn(&self, consenters: &[Consenter], owner: Owner<'_>) -> Result<(), Obstacle> {
+        let channel = self.end.bundle().channel_id().clone();
+        let sources = consenters.iter().map(|consenter| self.others().source_of(consenter));
+        let sources: Vec<Option<Source>> = sources.collect();
+        let before: BTreeSet<&MspId> =
+            sources.iter().map_while(|source| Some(&source.as_ref()?.msp_id)).collect();
+        for source in sources.iter().flatten().filter(|it| !owner.has_given_up(&it.msp_id)) {
+            let orderer = source.clone();
+            match self.doubts.get(source) {
+                None => {}
+                Some(Doubt::Suspended) if !before.contains(&source.msp_id) => {}
+                Some(Doubt::Asking) => return Err(Obstacle::Comparing { channel, orderer }),
+                Some(_) => return Err(Obstacle::Awaited { channel, orderer }),
+            }
+        }
+        Ok(())
+    }
+
     fn others(&self) -> Others<'_> {
         Others { bundle: self.end.bundle(), own: &self.own }
     }
@@ -306,7 +210,7 @@ impl Findings {
     fn check_complete(&self, owner: Owner<'_>) -> Result<(), Obstacle> {
         let channel = self.end.bundle().channel_id().clone();
         let height = self.end.height();
-        let matters = |msp_id: &MspId| owner.accept_loss_at.iter().all(|id| id != msp_id.as_str());
+        let matters = |msp_id: &MspId| !owner.has_given_up(msp_id);
         let forked = self.forked.iter().filter(|(source, _)| matters(&source.msp_id));
         let forked = forked.map(|(Source { msp_id, endpoint, .. }, number)| {
             (msp_id.clone(), escaped(&format!("{endpoint} has another block {number}")))
@@ -400,6 +304,15 @@ pub(super) fn has_quorum(bundle: &Bundle, all: &[Consenter], voters: &[&Consente
     }
 }
 
+/// A lost consenter is removed by the count of votes, also where they have weights.
+pub(super) fn can_replace_others(
+    bundle: &Bundle,
+    all: &[Consenter],
+    voters: &[&Consenter],
+) -> bool {
+    has_quorum(bundle, all, voters) && voters.len() >= quorum_of(bundle).of(all.len())
+}
+
 /// The names of the fewest orderers with which the `voters` can change the consenters; all of them if
 /// more owners have to return for that.
 fn complete_quorum<'a>(
@@ -412,8 +325,7 @@ fn complete_quorum<'a>(
     own.sort_by_key(|consenter| std::cmp::Reverse(consenter.weight));
     let mut chosen = BTreeSet::new();
     for consenter in own {
-        // A lost consenter is removed by the count of votes, also where they have weights.
-        if has_quorum(bundle, all, &voters) && voters.len() >= quorum_of(bundle).of(all.len()) {
+        if can_replace_others(bundle, all, &voters) {
             break;
         }
         if let Some(name) = name_of(consenter, owner.orderers) {

@@ -12,6 +12,7 @@ use weft_types::block::metadata;
 use weft_types::{ChannelId, MspId, Signer};
 
 use super::*;
+use crate::facts::Doubt;
 
 const CHANNEL: &str = "supply";
 const MANIFEST: &str = "
@@ -74,6 +75,7 @@ impl Scene {
             at_own_peers: 0,
             heights,
             led: BTreeSet::new(),
+            doubts: BTreeMap::new(),
             failures: BTreeMap::new(),
             forked: BTreeMap::new(),
         };
@@ -101,6 +103,21 @@ impl Scene {
     fn forked(mut self, kind: NodeKind) -> Scene {
         let source = self.findings.heights.keys().find(|source| source.kind == kind).unwrap();
         self.findings.forked.insert(source.clone(), 7);
+        self
+    }
+
+    /// All their orderers have this doubt.
+    fn doubting(mut self, doubt: Doubt) -> Scene {
+        let orderers = self.findings.heights.keys().filter(|it| it.kind == NodeKind::Orderer);
+        self.findings.doubts = orderers.map(|source| (source.clone(), doubt)).collect();
+        self
+    }
+
+    /// The other company is the one that restores, and finds this one's orderers.
+    fn as_theirs(mut self) -> Scene {
+        self.findings.own = ["TheirsMSP", "Org1MSP"].map(|id| MspId::new(id).unwrap()).into();
+        let others = Others { bundle: self.findings.end.bundle(), own: &self.findings.own };
+        self.findings.heights = others.sources().into_iter().map(|it| (it, 10)).collect();
         self
     }
 
@@ -133,6 +150,38 @@ impl Scene {
 
 fn beside(names: &[&str]) -> Result<Restart, Obstacle> {
     Ok(Restart::BesideOthers(names.iter().map(|name| (*name).to_owned()).collect()))
+}
+
+#[test]
+fn owners_that_restore_at_once_begin_again_one_after_the_other() {
+    for scene in [Scene::raft, Scene::bft] {
+        assert_eq!(scene(1, 3).decide(), Ok(Restart::WithoutLedger));
+        assert_eq!(scene(1, 3).doubting(Doubt::Suspended).decide(), Ok(Restart::Together));
+        let second = scene(1, 3).as_theirs().doubting(Doubt::Suspended);
+        let obstacle = second.decide().unwrap_err();
+        assert!(matches!(obstacle, Obstacle::Awaited { .. }), "{obstacle}");
+        assert!(second.findings.is_awaited_suspended(&obstacle) && !obstacle.needs_consent());
+        assert_eq!(second.accepting("OrdererMSP").decide(), Ok(Restart::Together));
+        assert_eq!(scene(1, 3).as_theirs().decide(), beside(&["orderer1", "orderer2"]));
+    }
+}
+
+#[test]
+fn no_owner_begins_again_while_another_old_copy_may_still_vote() {
+    let outdated = Scene::bft(1, 3).doubting(Doubt::Outdated).decide();
+    assert!(matches!(outdated, Err(Obstacle::Awaited { .. })), "{outdated:?}");
+    let asking = Scene::bft(1, 3).doubting(Doubt::Asking).decide();
+    assert!(matches!(asking, Err(Obstacle::Comparing { .. })), "{asking:?}");
+}
+
+#[test]
+fn orderers_wait_suspended_only_for_members_that_their_config_names() {
+    let is_suspended =
+        |scene: Scene| scene.findings.is_awaited_suspended(&scene.decide().unwrap_err());
+    let silent = || Scene::raft(1, 0).reporting(NodeKind::Peer, None);
+    assert!(is_suspended(silent()));
+    assert!(!is_suspended(silent().knowing(&MANIFEST.replace("[org1]", "[org1, later]"))));
+    assert!(!is_suspended(Scene::raft(1, 0).forked(NodeKind::Peer)));
 }
 
 #[test]

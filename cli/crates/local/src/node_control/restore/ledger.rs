@@ -10,7 +10,7 @@ use prost::Message as _;
 use tokio::process::Command;
 use weft_files::durable::sync_directory;
 use weft_model::text::report;
-use weft_plan::restore::ChainEnd;
+use weft_plan::restore::{ChainEnd, Restart};
 use weft_protos::common::Block;
 use weft_types::{ChannelId, Timestamp};
 
@@ -66,10 +66,13 @@ impl Ledger<'_> {
         self.run(&["blocks", &from.to_string()], Stdio::null(), file.into()).await.map(drop)
     }
 
-    /// Appends those blocks of a file that it lacks, and discards the orderer's old votes.
-    pub(super) async fn resume(self, blocks: File, beside_others: bool) -> Result<(), LocalError> {
-        let words: &[&str] =
-            if beside_others { &["resume", "--beside-others"] } else { &["resume"] };
+    /// Appends those blocks of a file that it lacks. The orderer then votes as `restart` says.
+    pub(super) async fn resume(self, blocks: File, restart: &Restart) -> Result<(), LocalError> {
+        let words: &[&str] = match restart {
+            Restart::Together => &["resume"],
+            Restart::BesideOthers(_) => &["resume", "--beside-others"],
+            Restart::Suspended | Restart::WithoutLedger => &["suspend"],
+        };
         self.run(words, blocks.into(), Stdio::null()).await.map(drop)
     }
 

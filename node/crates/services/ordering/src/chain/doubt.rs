@@ -1,12 +1,16 @@
 //! Whether this orderer's ledger is an old copy, as after the restore of a volume's snapshot. Its next
 //! block would fork the channel.
 //!
-//! An orderer that starts asks its owner's peers for the block after its own. It orders nothing until
+//! An orderer that starts asks the members' peers for the block after its own. It orders nothing until
 //! they have answered, a quorum is known to run, or [`HOLD`] has passed. A block that continues its chain
 //! and has the orderers' signatures stops it until it has that block, which its log or the other
 //! orderers usually give at once. A height that a peer merely reports stops nothing.
+//!
+//! Another owner's peer counts only while no quorum runs. In a busy channel it could otherwise always show
+//! the newest block a moment early, and keep this orderer in doubt.
 
 use tracing::warn;
+use weft_config::PeerAddress;
 use weft_config::block::verify_signatures;
 use weft_engine::Millis;
 use weft_msp::ValidAt;
@@ -74,7 +78,9 @@ impl Core {
         let has_grown = number < self.tip.height;
         self.inquiry.hold.take_if(|_| quorum_runs);
         for (peer, answer) in answers {
+            let is_foreign = peer.parse().is_ok_and(|it: PeerAddress| it.member.is_some());
             let stays_open = match answer {
+                _ if is_foreign && quorum_runs => false,
                 PeerAnswer::Block(_) if has_grown => true,
                 PeerAnswer::Block(block) if self.continues_chain(&block) => {
                     warn!(channel = %self.channel, peer, block = number, "a peer has a later block");

@@ -1,4 +1,4 @@
-//! What an orderer has asked its owner's peers, and what it still waits for.
+//! What an orderer has asked the peers, and what it still waits for.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ pub(super) const HOLD: u64 = 10_000;
 
 /// The questions to the peers of one channel.
 pub(super) struct Inquiry {
-    /// The addresses of the owner's peers.
+    /// The peers, each written as a [`weft_config::PeerAddress`].
     pub peers: Arc<[String]>,
     /// The peers that may have later blocks.
     pub open: BTreeSet<String>,

@@ -75,7 +75,7 @@ pub enum Answer {
 
 /// A command of this orderer's administrator.
 pub enum Command {
-    /// These are the addresses of the owner's peers that have the channel.
+    /// These are the [peers](weft_config::PeerAddress) to compare the ledger with.
     Peers(Vec<String>),
     /// Take no part in consensus until [`Command::Resume`], also after a restart.
     Suspend,
@@ -176,7 +176,7 @@ pub enum Effect {
     DeleteLog,
     /// Store the block that the chain has to lead to; `None` once the chain has reached it.
     JoinBlock(Option<Block>),
-    /// Store the addresses of the owner's peers.
+    /// Store those peers.
     Peers(Vec<String>),
     /// Store that the channel is suspended.
     Suspend,

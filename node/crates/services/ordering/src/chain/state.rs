@@ -433,7 +433,9 @@ impl Core {
             failure: None,
         };
         let lost = engine.as_ref().and_then(|engine| engine.leaderless_since);
-        let available = lost.is_none_or(|since| self.now.at.since(since) < self.election_timeout());
+        let is_in_contact =
+            lost.is_none_or(|since| self.now.at.since(since) < self.election_timeout());
+        let available = is_in_contact && !self.is_suspended;
         let mining = self.engine.as_ref().and_then(|running| running.engine.mining());
         View { status, engine, mining, available }
     }

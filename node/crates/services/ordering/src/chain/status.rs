@@ -13,10 +13,10 @@ use crate::consenters::Relation;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Doubt {
     /// It waits a few seconds for its peers' answers, or for a block that they have shown.
-    #[error("it compares its ledger with its owner's peers")]
+    #[error("it compares its ledger with the peers")]
     Asking,
     /// Neither its log nor another orderer has given it that block.
-    #[error("its ledger is an old copy: a peer of its owner has block {block}")]
+    #[error("its ledger is an old copy: a peer has block {block}")]
     Outdated {
         /// The block's number.
         block: BlockNumber,
@@ -24,6 +24,17 @@ pub enum Doubt {
     /// Its administrator gives it the later blocks.
     #[error("it is suspended until it has the blocks that its ledger lacks")]
     Suspended,
+}
+
+impl Doubt {
+    /// The doubt as others learn of it.
+    pub fn reported(self) -> weft_report::Doubt {
+        match self {
+            Self::Asking => weft_report::Doubt::Asking,
+            Self::Outdated { .. } => weft_report::Doubt::Outdated,
+            Self::Suspended => weft_report::Doubt::Suspended,
+        }
+    }
 }
 
 /// The state of a channel for the participation API, health checks and routing.
@@ -52,7 +63,7 @@ pub struct ChannelStatus {
     pub has_unlisted_keys: bool,
     /// Whether its ledger is in doubt.
     pub doubt: Option<Doubt>,
-    /// The addresses of the owner's peers.
+    /// The peers that it compares its ledger with.
     pub peers: Arc<[String]>,
     /// Why the channel stopped, and what can help.
     pub failure: Option<(String, Cure)>,

@@ -26,7 +26,7 @@ pub struct Stored {
     pub(super) metadata: Bytes,
     /// The stored proof against consenters, former ones among them.
     pub(super) equivocations: Vec<Equivocation>,
-    /// The addresses of the owner's peers.
+    /// The peers to compare the ledger with.
     pub(super) peers: Vec<String>,
     pub(super) is_suspended: bool,
 }
