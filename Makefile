@@ -165,10 +165,12 @@ changes: deps ## random valid and invalid changes of a manifest under load, for 
 life: test-rust-programs ## the lives of LIFE_SEEDS (100) random networks, TEST_THREADS at a time
 	WEFT_LIFE_SEEDS=$(LIFE_SEEDS) e2e/life --jobs $(TEST_THREADS)
 
-story: deps ## five companies run docs/operate/consortium.md under load; KEEP=1 keeps their directories
+story: deps ## five companies run docs/operate/consortium.md under load, and four upgrade from the last release; KEEP=1 keeps their directories
 	@.ci/deps faults
 	cargo build --locked $(ALL)
 	cargo test --locked --workspace --test processes -- --nocapture consortium::the_whole_story
+	programs=$$(e2e/provide programs); PREVIOUS_PROGRAMS=$$programs \
+	  cargo test --locked --workspace --test processes -- --nocapture consortium::last_release
 
 faults: deps ## the campaign of faults on real processes; needs root for disks and clocks
 	@.ci/deps clients faults

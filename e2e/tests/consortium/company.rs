@@ -1,6 +1,6 @@
 //! One company: its directory, its shell, and what its own peer reports.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -28,6 +28,8 @@ pub struct Company {
     pub network: LocalNetwork,
     /// Whether it is a member whose nodes run.
     pub takes_part: Cell<bool>,
+    /// The directory of the programs that it has installed.
+    pub programs: RefCell<PathBuf>,
 }
 
 impl Company {
@@ -35,7 +37,8 @@ impl Company {
         let directory = root.join(name);
         fs::create_dir(&directory).unwrap();
         let network = LocalNetwork::at(directory.join(".weft")).unwrap();
-        Company { name, directory, network, takes_part: Cell::new(false) }
+        let programs = RefCell::new(programs().unwrap());
+        Company { name, directory, network, takes_part: Cell::new(false), programs }
     }
 
     pub fn msp_id(&self) -> String {
@@ -53,7 +56,8 @@ impl Company {
 
     /// A command line in its directory, with all output on standard output.
     pub fn shell(&self, line: &str, limit_seconds: u32) -> Command {
-        let path = format!("{}:{}", programs().unwrap().display(), std::env::var("PATH").unwrap());
+        let path =
+            format!("{}:{}", self.programs.borrow().display(), std::env::var("PATH").unwrap());
         let mut shell = Command::new("sh");
         // In the foreground, the command gets the signals that end the test.
         shell.arg("-c").arg(format!("exec timeout --foreground {limit_seconds} {line} 2>&1"));

@@ -5,8 +5,10 @@ mod chapters;
 mod company;
 mod handover;
 mod hostile;
+mod last_release;
 mod manual;
 mod restarts;
+mod restores;
 mod story;
 
 use std::env;

@@ -180,8 +180,12 @@ impl Story {
         );
         assert!(!written.keys.is_empty());
         assert_eq!(self.carried_files.get(), 2 * (self.companies.len() - 1));
+        self.assert_nothing_lost(written.keys).await;
+    }
 
-        let keys = [written.keys, self.acknowledged.take()].concat();
+    /// All members have one chain, with these keys and those of the chapters.
+    pub async fn assert_nothing_lost(&self, written: Vec<String>) {
+        let keys = [written, self.acknowledged.take()].concat();
         until("one chain at all peers", Instant::now() + PATIENCE, async || self.compare().await)
             .await;
         for member in self.members() {
