@@ -104,12 +104,15 @@ async fn of_peer(reached: &Reached) -> Result<(Blocks, u64), CommandError> {
     }
 }
 
-/// The peer's config names the CAs of the orderer's certificate.
+/// The peer's config names the CAs of the orderer's certificate: its owner's, if it lists the address.
 async fn of_orderer(reached: &Reached, address: &str) -> Result<(Blocks, u64), CommandError> {
     let config =
         reached.peer().config(&reached.channel).await.map_err(|error| reached.error(error))?;
-    let roots = Bundle::new(reached.channel.clone(), config)?.tls_root_certs();
-    let roots = roots.iter().filter_map(|pem| Certificate::from_channel_pem(pem).ok());
+    let bundle = Bundle::new(reached.channel.clone(), config)?;
+    let owners = address.parse().map(|at| bundle.orderer_owners(&at)).unwrap_or_default();
+    let cas =
+        bundle.tls_cas().into_iter().filter(|(id, _)| owners.is_empty() || owners.contains(id));
+    let roots = cas.filter_map(|(_, pem)| Certificate::from_channel_pem(pem).ok());
     let orderer =
         Orderer::new(reached.connection.to(address, roots.collect())?, reached.signer.clone());
     let newest = orderer.blocks(&reached.channel, Position::Newest).await?.next().await?;

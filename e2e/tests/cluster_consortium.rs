@@ -180,23 +180,26 @@ impl Company {
         self.weft(&format!("proposal approve {id}")).await;
     }
 
-    /// Returns the network's spec.
+    /// Returns the network's spec, with the request to restore this backup.
     async fn back_up(&self, stores: &Stores) -> Value {
         let namespace = &self.namespace;
         namespace.apply(SECRETS).await.unwrap();
         let backup = json!({"networkRef": NETWORK, "destination": stores.s3()});
         namespace.apply_one(&object("LedgerBackup", "last", backup)).await.unwrap();
         namespace.wait_ready("LedgerBackup", "last", READY).await.unwrap();
-        namespace.get("LedgerNetwork", NETWORK).await.unwrap()["spec"].take()
+        let id = namespace.get("LedgerBackup", "last").await.unwrap()["status"]["id"].take();
+        let mut network = namespace.get("LedgerNetwork", NETWORK).await.unwrap()["spec"].take();
+        network["restoreFrom"] = json!({"destination": stores.s3(), "backup": id});
+        network
     }
 
-    /// Restores the newest backup into the empty namespace.
-    async fn restore(&self, mut network: Value, stores: &Stores) {
+    /// Begins a restore in the empty namespace, and waits until `Restored` has this reason.
+    async fn restore(&self, network: Value, reason: &str) {
         let namespace = &self.namespace;
+        namespace.install_operator().await.unwrap();
         namespace.apply(SECRETS).await.unwrap();
-        network["restoreFrom"] = json!({"destination": stores.s3()});
         namespace.apply_one(&object("LedgerNetwork", NETWORK, network)).await.unwrap();
-        namespace.wait_reason("LedgerNetwork", NETWORK, "Restored", "Restored").await.unwrap();
+        namespace.wait_reason("LedgerNetwork", NETWORK, "Restored", reason).await.unwrap();
     }
 
     async fn until_contract_has(&self, sequence: u64) {
@@ -394,8 +397,7 @@ async fn lose_and_restore(lost: &Company, members: &[&Company], stores: &Stores)
     namespace.lose().await.unwrap();
     witness.put(&during_loss).await;
 
-    namespace.install_operator().await.unwrap();
-    lost.restore(network, stores).await;
+    lost.restore(network, "Restored").await;
     let returned =
         async || Ok(consenter_id(&witness.read_config().await?).filter(|id| *id != old_id));
     namespace.until("its orderer under a new id", returned).await.unwrap();
@@ -492,7 +494,7 @@ async fn five_companies_come_change_and_go_and_lose_no_transaction() {
 /// The partner cannot order alone, and only its nodes have the blocks after the backup.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a cluster: make e2e"]
-async fn one_of_two_companies_is_restored_with_the_blocks_of_the_other() {
+async fn two_companies_are_restored_with_each_others_blocks() {
     let cluster = Cluster::connect().await.unwrap();
     let _stopped = StoppedOperator::stop(&cluster).await.unwrap();
     let farm = Company::with_operator(&cluster, "Farm", FOUNDER).await;
@@ -501,14 +503,25 @@ async fn one_of_two_companies_is_restored_with_the_blocks_of_the_other() {
     found(&farm).await;
     admit(&[&farm], &mill).await;
     let network = farm.back_up(&stores).await;
-    let keys = ["after-the-backup", "restored"].map(str::to_owned);
+    let keys = ["after-the-backup", "restored", "both-restored"].map(str::to_owned);
     mill.put(&keys[0]).await;
 
     farm.namespace.lose().await.unwrap();
-    farm.namespace.install_operator().await.unwrap();
-    farm.restore(network, &stores).await;
+    farm.restore(network, "Restored").await;
     until_members(&[&farm, &mill]).await;
+    let farms = farm.back_up(&stores).await;
     farm.put(&keys[1]).await;
+    assert_same_ledger(&[&farm, &mill], &keys[..2]).await;
+
+    // Both are lost, and only the mill's backup has the last key. Nobody accepts a loss.
+    let mills = mill.back_up(&stores).await;
+    farm.namespace.lose().await.unwrap();
+    mill.namespace.lose().await.unwrap();
+    farm.restore(farms, "ConsentNeeded").await;
+    mill.restore(mills, "Restored").await;
+    farm.namespace.wait_reason("LedgerNetwork", NETWORK, "Restored", "Restored").await.unwrap();
+    until_members(&[&farm, &mill]).await;
+    mill.put(&keys[2]).await;
     assert_same_ledger(&[&farm, &mill], &keys).await;
 }
 

@@ -9,7 +9,7 @@ use serde_json::json;
 use weft_api::{DecisionSpec, ProposalStatus};
 use weft_converge::proposals::{Open, Subject};
 use weft_model::manifest::to_document;
-use weft_model::sharing::ProposalId;
+use weft_model::sharing::{Genesis, ProposalId};
 use weft_model::text::report;
 use weft_plan::consortium::change::Change;
 use weft_plan::consortium::definitions::{self, Definition};
@@ -164,6 +164,10 @@ impl Decision {
                 put(&self.announcement(view))?;
             }
             warn(&self.description.warnings);
+        }
+        let is_first_admission = self.spec.admit.is_some() && view.has_no_partner();
+        if is_first_admission && Genesis::of(&view.channel.spec).hash().is_none() {
+            warn(&[site.name_ledger(&view.channel, &view.genesis_hash)?]);
         }
         site.decide(&view.channel.id, self.spec.clone()).await?;
         let Effect { id, state, status } =

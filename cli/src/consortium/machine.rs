@@ -10,7 +10,6 @@ use weft_local::channels::overview::{REFUSED, shared_channels};
 use weft_local::directory::layout::{Layout, ORDERING};
 use weft_local::directory::records;
 use weft_local::directory::state::State;
-use weft_local::manifest::describe;
 use weft_local::manifest::naming::name_ledger;
 use weft_local::network::reach::own_nodes;
 use weft_local::progress::Terminal;
@@ -99,15 +98,15 @@ impl Site for Machine {
         let (_, state, _) = local::network(&self.directory)?;
         let id = &channel.id;
         let why = match name_ledger(&state.manifest_folder, id.as_str(), &channel.spec, hash) {
-            Ok(files) if !files.is_empty() => {
+            Ok(Some(file)) => {
                 return Ok(format!(
                     "{} now has the `genesisHash` of Channel {id}; keep that line, so that a start \
                      without your state founds no second ledger",
-                    describe(&files)
+                    file.display()
                 ));
             }
-            Ok(_) => format!(
-                "no file in {} has that Channel as it was applied",
+            Ok(None) => format!(
+                "no file in {}, or more than one, has that Channel as it was applied",
                 state.manifest_folder.display()
             ),
             Err(error) => report(&error),

@@ -10,7 +10,7 @@ use weft_model::channel_config::{seats, shared};
 use weft_model::membership::{
     AnswerFile, ConsensusOptions, Contract, FileKind, InvitationFile, Terms, fingerprint,
 };
-use weft_model::sharing::{Genesis, ProposalId};
+use weft_model::sharing::ProposalId;
 use weft_model::text::escaped;
 use weft_plan::consortium::change::Change;
 use weft_plan::consortium::{ledger_spec, settings, tolerance};
@@ -193,16 +193,12 @@ async fn admit(
     if answer.newcomer.ordering.is_some() {
         description.warnings.extend(missing_consent(&view.channel));
     }
-    let organizations = view.bundle.organizations();
-    if organizations.iter().all(|org| view.channel.is_own(org.msp_id.as_str())) {
+    if view.has_no_partner() {
         let manifest = site.present().await?.manifest;
         check_first_admission(&manifest, &view.channel.id, &view.genesis_hash)?;
         let warning = "take a new backup after this admission: an earlier one knows no other member, \
                        so its restore cannot fetch the later blocks";
         description.warnings.push(warning.to_owned());
-        if Genesis::of(&view.channel.spec).hash().is_none() && !args.dry_run {
-            description.warnings.push(site.name_ledger(&view.channel, &view.genesis_hash)?);
-        }
     }
     let orderers = view.bundle.orderer_endpoints();
     let orderers: Vec<String> = orderers.iter().map(|(_, at)| at.to_string()).collect();

@@ -36,6 +36,11 @@ pub(super) struct ChannelView {
 }
 
 impl ChannelView {
+    /// Whether all organizations of the config are this company's.
+    pub(super) fn has_no_partner(&self) -> bool {
+        self.bundle.organizations().iter().all(|org| self.channel.is_own(org.msp_id.as_str()))
+    }
+
     /// Chooses the peer with the newest config, or an orderer if no peer answers.
     pub(super) async fn open<S: Site>(
         site: &S,

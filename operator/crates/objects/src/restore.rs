@@ -457,6 +457,22 @@ mod tests {
     }
 
     #[test]
+    fn a_restore_and_its_consent_last_as_long_as_orderers_are_suspended() {
+        let destination = json!({"keySecretRef": {"name": "k"}, "volume": {"folder": "f"}});
+        let from = json!({"destination": destination, "acceptLossAt": ["Org2MSP"]});
+        let from: Option<RestoreFrom> = serde_json::from_value(from).unwrap();
+        let from = from.as_ref();
+        let mut record = Record { asked: asked(from), phase: Phase::Done, ..Record::default() };
+        record.suspended.insert("supply".to_owned());
+        assert_eq!(record.condition(from).unwrap().status, Some(false));
+        assert_eq!(record.accepted_loss(from, "supply"), ["Org2MSP"]);
+        assert!(record.accepted_loss(from, "other").is_empty());
+        record.suspended.clear();
+        assert_eq!(record.condition(from).unwrap().status, Some(true));
+        assert!(record.accepted_loss(from, "supply").is_empty());
+    }
+
+    #[test]
     fn a_newer_record_is_refused() {
         let mut map = Record::default().config_map("a", "n");
         assert_eq!(Record::check_format(&map), Ok(()));

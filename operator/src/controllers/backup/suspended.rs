@@ -1,6 +1,7 @@
 //! The end of a restore whose orderers wait suspended for other members. The Channel's controller has
 //! them begin again; the restore only reports that wait as its own.
 
+use weft_converge::NodeRef;
 use weft_converge::observe::observe;
 use weft_model::NodeKind;
 use weft_objects::conditions::kind;
@@ -14,16 +15,18 @@ use super::request::Restore;
 use crate::controllers::endpoints;
 use crate::controllers::stores::find;
 
-/// Takes the channels out of the record on which no orderer is suspended any more.
+/// Takes the channels out of the record on which no orderer is suspended any more, or that were deleted.
 pub(super) async fn follow(restore: Restore<'_>, record: &mut Record) -> Result<(), BackupError> {
     let Restore { context, snapshot, network, .. } = restore;
     let orderers = holders::nodes(&holders::of(context, snapshot, network), NodeKind::Orderer);
     let seen = observe(&endpoints::access(context, snapshot, network), &orderers).await;
     record.suspended.retain(|channel| {
-        orderers.iter().any(|node| {
-            let doubt = seen.chain(&node.name, channel).and_then(|chain| chain.doubt);
-            doubt == Some(Doubt::Suspended) || !seen.answered(&node.name)
-        })
+        // A channel that has failed, or is being opened, reports no doubt.
+        let may_wait = |node: &NodeRef| match seen.chain(&node.name, channel) {
+            Some(chain) => chain.doubt == Some(Doubt::Suspended) || chain.status != "active",
+            None => !seen.answered(&node.name),
+        };
+        network.channels.iter().any(|it| it.id.as_str() == channel) && orderers.iter().any(may_wait)
     });
     let Some(channel) = record.suspended.first() else { return Ok(()) };
     let object = find(&context.stores.channels, &snapshot.namespace, channel);

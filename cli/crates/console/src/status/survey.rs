@@ -226,15 +226,19 @@ impl Target {
 }
 
 pub(crate) fn orderers_of(bundle: &Bundle) -> Vec<Node> {
-    let organizations = bundle.orderer().into_iter().flat_map(|orderer| orderer.orgs.values());
-    let roots =
-        organizations.flat_map(|one| [one.org.tls_root_certs(), one.org.tls_intermediate_certs()]);
-    let roots: Vec<_> = roots.flatten().map(|pem| String::from_utf8_lossy(pem)).collect();
+    // Only the CAs of its own organization vouch for an orderer.
+    let roots_of = |endpoint: &Endpoint| {
+        let owners = bundle.orderer_owners(endpoint);
+        let mut cas = bundle.tls_cas();
+        cas.retain(|(id, _)| bundle.orderer().is_some_and(|group| group.org_of(id).is_some()));
+        cas.retain(|(id, _)| owners.is_empty() || owners.contains(id));
+        Vec::from_iter(cas.into_iter().map(|(_, pem)| String::from_utf8_lossy(pem))).join("\n")
+    };
     let node = |(msp_id, endpoint): (Option<&MspId>, &Endpoint)| Node {
         name: endpoint.to_string(),
         msp_id: msp_id.map(ToString::to_string).unwrap_or_default(),
         address: endpoint.to_string(),
-        tls_roots: roots.join("\n"),
+        tls_roots: roots_of(endpoint),
         ..Node::default()
     };
     bundle.orderer_endpoints().into_iter().map(node).collect()

@@ -12,6 +12,7 @@ use weft_converge::Access;
 use weft_converge::channel::{ChannelOutcome, ConfigState, FORKED, JOINING_BY_SNAPSHOT};
 use weft_model::text::{counted, escaped, report};
 use weft_model::{Channel, NodeKind};
+use weft_plan::restore::{CONSENT_NEEDED, OUTDATED};
 
 use super::agreement::Agreement;
 use super::driver::{ChannelDriver, Opened, own_heights};
@@ -202,6 +203,9 @@ impl Settling<'_> {
             ConfigState::InSync => {
                 Ok(outcome.peers.as_ref().map(|waiting| waiting.message.clone()))
             }
+            ConfigState::Waiting(waiting) if waiting.reason == CONSENT_NEEDED => {
+                Err(self.unsettled(waiting.message.clone()))
+            }
             ConfigState::Waiting(waiting) => Ok(Some(waiting.message.clone())),
             ConfigState::NeedsSignatures(needed) => Err(self.unsettled(needed.message.clone())),
             ConfigState::Refused(refused) => Err(LocalError::Refused {
@@ -225,6 +229,14 @@ impl Settling<'_> {
             Standing::Failed(fault) => return Err(failure(self.channel, fault)),
             Standing::Passing(fault) if FAULTS_IF_LASTING.contains(&fault.reason) => {
                 return Err(failure(self.channel, fault));
+            }
+            Standing::Passing(wait)
+                if wait.reason == OUTDATED && !self.local.accept_loss_at.is_empty() =>
+            {
+                return Err(self.unsettled(format!(
+                    "{}; your consent counts only for this run, so repeat the command later",
+                    escaped(&wait.message)
+                )));
             }
             _ => {}
         }

@@ -20,27 +20,24 @@ const FIELD: &str = "genesisHash";
 /// The most places in a file at which the field is tried.
 const MAX_ATTEMPTS: usize = 500;
 
-/// Sets `genesisHash` in each file of a directory whose Channel of this name has the `applied` spec.
-/// Returns the files that have the hash now.
+/// Sets `genesisHash` in the file of a directory whose Channel of this name has the `applied` spec, and
+/// returns that file. `None` unless there is exactly one: a second may describe another ledger.
 ///
 /// # Errors
-/// [`LocalError`] if the directory cannot be read, or such a file cannot be written.
+/// [`LocalError`] if the directory cannot be read, or the file cannot be written.
 pub fn name_ledger(
     directory: &Path,
     channel: &str,
     applied: &ChannelSpec,
     hash: &str,
-) -> Result<Vec<PathBuf>, LocalError> {
-    let mut named = Vec::new();
-    for (path, bytes) in contents(directory)? {
-        let Ok(text) = String::from_utf8(bytes) else { continue };
-        let Some(edited) = with_hash(&text, channel, applied, hash) else { continue };
-        if edited != text {
-            overwrite(&path, &edited).map_err(FileError::at("write", &path))?;
-        }
-        named.push(path);
-    }
-    Ok(named)
+) -> Result<Option<PathBuf>, LocalError> {
+    let edit = |(path, bytes): (PathBuf, Vec<u8>)| {
+        Some((path, with_hash(&String::from_utf8(bytes).ok()?, channel, applied, hash)?))
+    };
+    let edits = Vec::from_iter(contents(directory)?.into_iter().filter_map(edit));
+    let Ok([(path, text)]) = <[_; 1]>::try_from(edits) else { return Ok(None) };
+    overwrite(&path, &text).map_err(FileError::at("write", &path))?;
+    Ok(Some(path))
 }
 
 fn overwrite(path: &Path, text: &str) -> std::io::Result<()> {
@@ -141,15 +138,18 @@ mod tests {
     }
 
     #[test]
-    fn a_linked_file_stays_linked() {
+    fn only_a_single_file_is_edited_and_a_link_stays_one() {
         let directory = tempfile::tempdir().unwrap();
-        let [target, link] = ["kept.txt", "network.yaml"].map(|name| directory.path().join(name));
+        let [target, link, sibling] =
+            ["kept.txt", "network.yaml", "staging.yaml"].map(|name| directory.path().join(name));
         fs::write(&target, FARM).unwrap();
+        fs::write(&sibling, FARM).unwrap();
         std::os::unix::fs::symlink(&target, &link).unwrap();
-        assert_eq!(
-            name_ledger(directory.path(), "supply", &applied(), HASH).unwrap(),
-            [link.clone()]
-        );
+        let name = || name_ledger(directory.path(), "supply", &applied(), HASH).unwrap();
+        assert_eq!(name(), None);
+        assert_eq!(fs::read_to_string(&target).unwrap(), FARM);
+        fs::remove_file(sibling).unwrap();
+        assert_eq!(name().as_ref(), Some(&link));
         assert!(link.is_symlink() && fs::read_to_string(target).unwrap().contains(HASH));
     }
 }

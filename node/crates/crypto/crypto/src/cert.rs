@@ -149,7 +149,7 @@ impl Certificate {
         #[cfg(feature = "seeded")]
         let read = || {
             thread_local!(static READ: crate::seeded::Results<Certificate> = Default::default());
-            crate::seeded::once(&READ, &[bytes], read)
+            READ.with(|known| crate::seeded::once(known, &[bytes], read))
         };
         read()
     }

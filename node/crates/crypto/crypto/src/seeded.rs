@@ -6,7 +6,6 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
-use std::thread::LocalKey;
 
 use crate::digest::Digest;
 use crate::hash::sha256;
@@ -50,36 +49,32 @@ pub(crate) fn bytes<const N: usize>() -> Option<[u8; N]> {
 
 /// The result of `compute`, which must depend on `arguments` alone. Under a seed, a success is computed once.
 pub(crate) fn once<T: Clone, E>(
-    results: &'static LocalKey<Results<T>>,
+    results: &Results<T>,
     arguments: &[&[u8]],
     compute: impl FnOnce() -> Result<T, E>,
 ) -> Result<T, E> {
     let Some((seed, _)) = STATE.get() else { return compute() };
     let hashes = Vec::from_iter(arguments.iter().flat_map(|part| *sha256(part).as_bytes()));
     let key = sha256(&hashes);
-    results.with_borrow_mut(|(owner, known)| {
-        if std::mem::replace(owner, seed) != seed {
-            known.clear();
-        }
-        if let Some(result) = known.get(&key) {
-            return Ok(result.clone());
-        }
-        compute().inspect(|result| _ = known.insert(key, result.clone()))
-    })
+    let (owner, known) = &mut *results.borrow_mut();
+    if std::mem::replace(owner, seed) != seed {
+        known.clear();
+    }
+    if let Some(result) = known.get(&key) {
+        return Ok(result.clone());
+    }
+    compute().inspect(|result| _ = known.insert(key, result.clone()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    thread_local! {
-        static NUMBERS: Results<u8> = Results::default();
-    }
-
     #[test]
     fn only_a_success_is_kept_and_only_for_its_arguments_and_seed() {
+        let numbers = Results::default();
         let call = |arguments: [&str; 2], result: Result<u8, ()>| {
-            once(&NUMBERS, &arguments.map(str::as_bytes), || result)
+            once(&numbers, &arguments.map(str::as_bytes), || result)
         };
         with_seed(1, || {
             assert_eq!(call(["a", "b"], Err(())), Err(()));

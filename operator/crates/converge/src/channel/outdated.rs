@@ -17,6 +17,7 @@ use weft_plan::restore::{
     CONSENT_NEEDED, ChainEnd, OUTDATED, Obstacle, Owner, Renewal, Restart, SITUATION, Signs,
     decide, renewal,
 };
+use weft_protos::common::Status;
 use weft_types::ChannelId;
 use weft_types::seek::Position;
 
@@ -30,8 +31,7 @@ use crate::observe::observe_channel;
 use crate::restore::{Restoring, Survey};
 
 /// How a person accepts a loss.
-const CONSENT: &str =
-    "`weft up --accept-loss-at MSPID`, or in a cluster with a restore that names them";
+const CONSENT: &str = "`--accept-loss-at MSPID`, a flag of `weft up` and of `kubectl weft restore`";
 /// The most anchor peers of another member, and the most peers in all, that an orderer asks.
 const MAX_ANCHOR_PEERS: usize = 3;
 const MAX_PEERS: usize = 256;
@@ -154,17 +154,28 @@ impl Ledgers<'_> {
         names.iter().filter_map(find).collect()
     }
 
-    /// Has orderers leave a channel that goes on without them. One keeps its ledger if all other orderers
-    /// that answer have another block in the place of its newest.
+    /// Has orderers leave a channel that goes on without them. One keeps its ledger if most of the
+    /// orderers that go on have another block in the place of its newest. Those that have pruned it do not count.
     async fn give_way(&self, orderers: &[&NodeRef]) -> Result<String, Hindrance> {
-        let all = self.input.orderers.iter().chain(self.elsewhere);
-        let staying = Vec::from_iter(all.filter(|node| !orderers.contains(node)));
+        let goes_on = |node: &&NodeRef| {
+            self.seen.chain(&node.name, self.id().as_str()).is_some_and(|it| it.doubt.is_none())
+        };
+        let staying =
+            Vec::from_iter(self.input.orderers.iter().chain(self.elsewhere).filter(goes_on));
         for node in orderers {
             let own = header(self.access, node, self.id(), Position::Newest).await?.header;
             let at = Position::Block(own.as_ref().map_or(0, |header| header.number));
             let asked = staying.iter().map(|other| header(self.access, other, self.id(), at));
-            let theirs = Vec::from_iter(join_all(asked).await.into_iter().flatten());
-            if !theirs.is_empty() && theirs.iter().all(|block| block.header != own) {
+            let answers = join_all(asked).await;
+            let theirs = Vec::from_iter(answers.iter().flatten());
+            let same = theirs.iter().filter(|block| block.header == own).count();
+            let is_pruned = |answer: &Answer<_>| {
+                matches!(answer, Err(ClientError::Deliver { status: Status::NotFound, .. }))
+            };
+            if theirs.is_empty() && !answers.iter().any(is_pruned) {
+                return Err(Hindrance::OthersOutdated);
+            }
+            if 2 * same < theirs.len() {
                 return Err(Hindrance::OtherBranch(node.name.clone()));
             }
         }

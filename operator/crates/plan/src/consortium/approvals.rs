@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use prost::Message as _;
 use weft_api::{ManifestRecord, RecordedApproval};
 use weft_config::Bundle;
-use weft_config::statement::Statement;
+use weft_config::statement::{LIFETIME, Statement};
 use weft_model::sharing::{Decision, ProposalId};
 use weft_protos::board::Stance;
 use weft_types::Timestamp;
@@ -91,9 +91,8 @@ pub(super) fn answers(
     };
     let written: BTreeMap<ProposalId, Answer> = decisions.iter().filter_map(answer).collect();
     let mut all = written.clone();
-    // A statement's serial is its time in microseconds.
-    let said_at = latest.map_or(0, |statement| statement.body().serial / 1_000_000);
-    let end_if_approved_then = (said_at + PROPOSAL_LIFETIME.as_secs()).cast_signed();
+    let said_at = latest.map_or(0, |it| it.body().expires - LIFETIME.as_secs().cast_signed());
+    let end_if_approved_then = said_at + PROPOSAL_LIFETIME.as_secs().cast_signed();
     for vote in latest.iter().flat_map(|statement| &statement.body().votes) {
         let said = match (vote.stance(), vote.expires) {
             // Statements of 0.2.0 name no end.

@@ -168,8 +168,8 @@ impl Obstacle {
                  with {consent} ({})",
                 reasons(members)
             ),
-            Obstacle::ForkedSurvivor { .. } | Obstacle::Comparing { .. } => self.to_string(),
-            Obstacle::Awaited { .. } => format!(
+            Obstacle::ForkedSurvivor { .. } => self.to_string(),
+            Obstacle::Comparing { .. } | Obstacle::Awaited { .. } => format!(
                 "{self}; if that lasts, its operator or `weft up` must run, or it must stop the \
                  orderer and you accept the loss with {consent}"
             ),

@@ -26,6 +26,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use weft_config::Bundle;
+use weft_config::company::is_former;
 use weft_crypto::Certificate;
 use weft_model::Quorum;
 use weft_model::channel_config::seats::{self, Consenter};
@@ -100,7 +101,12 @@ pub fn decide(findings: &Findings, owner: Owner<'_>) -> Result<Restart, Obstacle
         let answer = findings.height_of(consenter);
         answer.is_some_and(|(_, source)| !findings.doubts.contains_key(&source))
     };
-    let survivors: Vec<&Consenter> = consenters.iter().filter(has_survived).collect();
+    let mut survivors: Vec<&Consenter> = consenters.iter().filter(has_survived).collect();
+    // A Byzantine consenter may answer and never vote. The person's word then counts, not its own.
+    let is_trusted = |it: &&Consenter| it.owner.as_ref().is_none_or(|id| !owner.has_given_up(id));
+    if quorum_of(bundle) != Quorum::Majority && survivors.iter().any(is_trusted) {
+        survivors.retain(is_trusted);
+    }
     if can_replace_others(bundle, &consenters, &survivors) {
         return Ok(Restart::WithoutLedger);
     }
@@ -239,11 +245,9 @@ impl Findings {
     /// The members that may have later blocks, each with the reason.
     fn unheard(&self, signs: &Signs) -> BTreeMap<MspId, String> {
         let others = self.others();
-        let mut members = BTreeMap::new();
-        // A node that answers would have shown a later admission.
-        if self.heights.is_empty() {
-            members.extend(signs.admitted_later(others));
-        }
+        let mut members = signs.admitted_later(others);
+        // The nodes that answer may be old copies too, so their chain proves no absence: only a removal.
+        members.retain(|msp_id, _| self.heights.is_empty() || !is_former(others.bundle, msp_id));
         for msp_id in others.without_address() {
             let reason = format!("{msp_id} has no anchor peer");
             members.insert(msp_id, reason);

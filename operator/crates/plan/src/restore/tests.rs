@@ -48,19 +48,25 @@ struct Scene {
 impl Scene {
     /// The channel has 10 blocks, and all nodes report them.
     fn new(ours: u16, theirs: u16, profile: fn(&Network) -> ChannelProfile) -> Scene {
+        Scene::beside(ours, &[("TheirsMSP", theirs)], profile)
+    }
+
+    /// The same with these other orderers' organizations, each with its number of consenters.
+    fn beside(ours: u16, others: &[(&str, u16)], profile: fn(&Network) -> ChannelProfile) -> Scene {
         let mut network = Network::new(2, ours);
         let own_profile = network.orderer_org_profile();
-        let other = Org::new("TheirsMSP");
-        let orderers: Vec<OrdererNode> =
-            (ours..ours + theirs).map(|number| OrdererNode::new(&other, number)).collect();
-        let endpoints = orderers.iter().map(|orderer| orderer.endpoint.clone()).collect();
-        network.orderers.extend(orderers);
-        let mut profile = profile(&network);
-        profile.orderer.orgs = vec![own_profile];
-        if theirs > 0 {
-            let msp = other.msp_config();
-            profile.orderer.orgs.push(OrgProfile::ordering(&other.msp_id, msp, endpoints));
+        let mut orgs = vec![own_profile];
+        for (msp_id, count) in others.iter().filter(|(_, count)| *count > 0) {
+            let other = Org::new(msp_id);
+            let first = network.orderers.len() as u16;
+            let orderers: Vec<OrdererNode> =
+                (first..first + count).map(|number| OrdererNode::new(&other, number)).collect();
+            let endpoints = orderers.iter().map(|orderer| orderer.endpoint.clone()).collect();
+            network.orderers.extend(orderers);
+            orgs.push(OrgProfile::ordering(&other.msp_id, other.msp_config(), endpoints));
         }
+        let mut profile = profile(&network);
+        profile.orderer.orgs = orgs;
         profile.application.as_mut().unwrap().orgs[1].anchor_peers = vec![anchor(7151)];
         let first = genesis::block(&profile).unwrap();
         let mut last = first.clone();
@@ -114,7 +120,7 @@ impl Scene {
     }
 
     /// The other company is the one that restores, and finds this one's orderers.
-    fn as_theirs(mut self) -> Scene {
+    fn restored_by_them(mut self) -> Scene {
         self.findings.own = ["TheirsMSP", "Org1MSP"].map(|id| MspId::new(id).unwrap()).into();
         let others = Others { bundle: self.findings.end.bundle(), own: &self.findings.own };
         self.findings.heights = others.sources().into_iter().map(|it| (it, 10)).collect();
@@ -157,13 +163,21 @@ fn owners_that_restore_at_once_begin_again_one_after_the_other() {
     for scene in [Scene::raft, Scene::bft] {
         assert_eq!(scene(1, 3).decide(), Ok(Restart::WithoutLedger));
         assert_eq!(scene(1, 3).doubting(Doubt::Suspended).decide(), Ok(Restart::Together));
-        let second = scene(1, 3).as_theirs().doubting(Doubt::Suspended);
+        let second = scene(1, 3).restored_by_them().doubting(Doubt::Suspended);
         let obstacle = second.decide().unwrap_err();
         assert!(matches!(obstacle, Obstacle::Awaited { .. }), "{obstacle}");
         assert!(second.findings.is_awaited_suspended(&obstacle) && !obstacle.needs_consent());
         assert_eq!(second.accepting("OrdererMSP").decide(), Ok(Restart::Together));
-        assert_eq!(scene(1, 3).as_theirs().decide(), beside(&["orderer1", "orderer2"]));
+        assert_eq!(scene(1, 3).restored_by_them().decide(), beside(&["orderer1", "orderer2"]));
     }
+}
+
+#[test]
+fn a_byzantine_consenter_that_answers_and_never_votes_can_be_given_up() {
+    let others = [("TheirsMSP", 2), ("MuteMSP", 1)];
+    let scene = Scene::beside(1, &others, |network| network.bft_profile(CHANNEL));
+    assert_eq!(scene.decide(), Ok(Restart::WithoutLedger));
+    assert_eq!(scene.accepting("MuteMSP").decide(), beside(&["orderer0"]));
 }
 
 #[test]
@@ -302,7 +316,7 @@ fn a_config_without_others_waits_for_consent_if_a_manifest_expects_some() {
 #[test]
 fn the_loss_at_one_member_does_not_cover_a_member_that_joined_later() {
     let scene = Scene::raft(1, 0).knowing(&MANIFEST.replace("[org1]", "[org1, later]"));
-    assert_eq!(scene.decide(), Ok(Restart::Together), "a peer of Org2MSP has no later block");
+    assert_eq!(scene.unheard(), ["LaterMSP"], "the peer of Org2MSP may be an old copy too");
     let scene = scene.reporting(NodeKind::Peer, None).accepting("Org2MSP");
     assert_eq!(scene.unheard(), ["LaterMSP"]);
 }

@@ -117,8 +117,8 @@ impl Signer for Private {
                 use p256::ecdsa::SigningKey;
                 thread_local!(static KEYS: Results<SigningKey> = Results::default());
                 let scalar = self.scalar()?;
-                let key =
-                    once(&KEYS, &[scalar.as_ref()], || SigningKey::from_slice(scalar.as_ref()));
+                let derive = || SigningKey::from_slice(scalar.as_ref());
+                let key = KEYS.with(|known| once(known, &[scalar.as_ref()], derive));
                 let signature = key.and_then(|key| key.sign_prehash(&scheme.input(message)));
                 let signature: p256::ecdsa::Signature = signature.map_err(|_| SignError::Failed)?;
                 Ok(signature.to_der().as_bytes().to_vec())
@@ -215,7 +215,7 @@ impl Verifier for Public {
             thread_local!(static VALID: crate::seeded::Results<()> = Default::default());
             let arguments = [&self.point, message, signature, &[malleability as u8]];
             let check = || self.check(scheme, message, signature, malleability);
-            return crate::seeded::once(&VALID, &arguments, check);
+            return VALID.with(|known| crate::seeded::once(known, &arguments, check));
         }
         self.check(scheme, message, signature, malleability)
     }

@@ -65,23 +65,58 @@ impl TlsCas {
         {
             return Some(CertificateFault::Usage);
         }
-        match self.vouches_for(&certificate, now, MAX_CHAIN) {
+        match self.vouches_for(&certificate, now) {
             true => None,
             false => Some(CertificateFault::Untrusted),
         }
     }
 
-    fn vouches_for(&self, certificate: &Certificate, now: Option<Timestamp>, depth: usize) -> bool {
-        let vouches = |ca: &&Certificate| {
+    /// Visits each intermediate CA once. A member chooses its own, and may have them all sign each other.
+    fn vouches_for(&self, certificate: &Certificate, now: Option<Timestamp>) -> bool {
+        let vouches = |ca: &Certificate, below: &Certificate| {
             ca.is_ca()
                 && now.is_none_or(|now| ca.is_valid_at(now))
-                && certificate.issuer() == ca.subject()
-                && certificate.verify_signed_by(ca).is_ok()
+                && below.issuer() == ca.subject()
+                && below.verify_signed_by(ca).is_ok()
         };
-        if self.roots.iter().any(|root| root.der() == certificate.der() || vouches(&root)) {
-            return true;
+        let is_rooted = |below: &&Certificate| {
+            self.roots.iter().any(|root| root.der() == below.der() || vouches(root, below))
+        };
+        let mut unvisited = Vec::from_iter(&self.intermediates);
+        let mut level = vec![certificate];
+        for _ in 0..=MAX_CHAIN {
+            if level.iter().any(is_rooted) {
+                return true;
+            }
+            let is_above = |ca: &mut &Certificate| level.iter().any(|below| vouches(ca, below));
+            level = unvisited.extract_if(.., is_above).collect();
         }
-        let mut above = self.intermediates.iter().filter(vouches);
-        depth > 0 && above.any(|ca| self.vouches_for(ca, now, depth - 1))
+        false
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use weft_crypto::{CaProfile, CertificateAuthority, Name, PrivateKey, Validity};
+    use weft_testkit::clock::NOW;
+
+    use super::*;
+
+    #[test]
+    fn cas_that_all_sign_each_other_cost_no_more_than_their_pairs() {
+        let profile = CaProfile {
+            name: Name::common("ca"),
+            validity: Validity::starting(NOW, Duration::from_secs(3600)),
+            max_path_len: None,
+        };
+        let ca = CertificateAuthority::new_root(PrivateKey::generate().unwrap(), &profile).unwrap();
+        let twin = |_| ca.issue_ca(ca.key().public_key(), &profile).unwrap();
+        let mut cas = TlsCas { roots: Vec::new(), intermediates: (0..16).map(twin).collect() };
+        // Depth first, this would take 16 to the power of 9 signature checks.
+        assert!(!cas.vouches_for(&twin(0), None));
+        cas.roots.push(ca.certificate().clone());
+        assert!(cas.vouches_for(&twin(0), None));
     }
 }

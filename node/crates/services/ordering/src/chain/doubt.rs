@@ -6,8 +6,9 @@
 //! and has the orderers' signatures stops it until it has that block, which its log or the other
 //! orderers usually give at once. A height that a peer merely reports stops nothing.
 //!
-//! Another owner's peer counts only while no quorum runs. In a busy channel it could otherwise always show
-//! the newest block a moment early, and keep this orderer in doubt.
+//! While a quorum runs, another owner's peer gets to show one block: in a busy channel it could otherwise
+//! always be a moment early, and keep this orderer in doubt. With BFT it then gets to show none, because a
+//! Byzantine leader can have a block that it withholds from all others.
 
 use tracing::warn;
 use weft_config::PeerAddress;
@@ -76,16 +77,18 @@ impl Core {
     pub(super) fn peers_answered(&mut self, found: PeerAnswers) {
         let PeerAnswers { number, answers, quorum_runs } = found;
         let has_grown = number < self.tip.height;
+        let is_byzantine = self.published.orderer().is_some_and(|it| it.consensus.bft().is_some());
         self.inquiry.hold.take_if(|_| quorum_runs);
         for (peer, answer) in answers {
-            let is_foreign = peer.parse().is_ok_and(|it: PeerAddress| it.member.is_some());
+            let is_limited =
+                quorum_runs && peer.parse().is_ok_and(|it: PeerAddress| it.member.is_some());
             let stays_open = match answer {
-                _ if is_foreign && quorum_runs => false,
-                PeerAnswer::Block(_) if has_grown => true,
+                _ if is_limited && is_byzantine => false,
+                PeerAnswer::Block(_) if has_grown => !is_limited,
                 PeerAnswer::Block(block) if self.continues_chain(&block) => {
                     warn!(channel = %self.channel, peer, block = number, "a peer has a later block");
                     self.inquiry.later = Some((number, self.now.at));
-                    true
+                    !is_limited
                 }
                 PeerAnswer::Block(_) | PeerAnswer::Nothing => false,
                 // Once the channel has gone on, its answer could prevent nothing.
