@@ -150,7 +150,10 @@ impl Plot<'_> {
         let signers: [&dyn Signer; 2] = [&self.hostile[0].admin, &self.hostile[1].admin];
         let verdict = self.send(&tx::config_update(&bundle, &config, &signers)).await;
         println!("{}: {change:?} against the {}: {verdict:?}", self.steps, target.company.name);
-        if let Some(is_allowed) = is_allowed(change) {
+        // Addresses count towards the size of an MSP, which an earlier change may have left at its bound.
+        let is_full = matches!(change.field, Field::AnchorPeers | Field::Endpoints)
+            && verdict.as_ref().is_err_and(|why| why.contains("bytes besides revocations"));
+        if let Some(is_allowed) = is_allowed(change).filter(|_| !is_full) {
             assert_eq!(verdict.is_ok(), is_allowed, "{change:?}");
         }
         if verdict.is_ok() {
