@@ -47,6 +47,15 @@ fn random_histories() {
     explore(2, |seed| run(seed, 50, Flaw::default()));
 }
 
+/// 647: old copies decide a proposal from their logs. 249: they take a quorum that has gone on for their
+/// own. 577: a copy from before its new id counts as a voter.
+#[test]
+fn histories_with_old_copies_that_once_failed() {
+    for seed in [647, 249, 577] {
+        run(seed, 50, Flaw::default()).unwrap_or_else(|failure| panic!("{seed}: {failure}"));
+    }
+}
+
 #[test]
 fn hostile_histories() {
     explore(1, |seed| run_hostile(seed, 12));

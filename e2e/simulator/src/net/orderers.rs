@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use weft_client::ChannelInfo;
 use weft_config::PeerAddress;
-use weft_ops::report::{quorum_runs, rules};
+use weft_ops::report::rules;
 use weft_ordering::chain::{Input, PeerAnswer, PeerAnswers};
 use weft_ordering::msgprocessor::classify;
 use weft_ordering::outcome::Outcome;
+use weft_ordering::standing::quorum_height;
 use weft_ordering::store::ChainStore;
 use weft_ordering_sim::{Down, Question, Running, fixture};
 use weft_protos::common::{Envelope, Status};
@@ -106,8 +107,8 @@ impl Net {
             let answers = peers.into_iter().map(answer).collect();
             let rules = self.bundle(id).and_then(|bundle| rules(bundle)).unwrap_or_default();
             let own = self.machines[id].node.endpoint.to_string();
-            let quorum_runs = quorum_runs(&rules, &own, |address| self.sighting(id, address));
-            let answers = PeerAnswers { number, answers, quorum_runs };
+            let quorum_height = quorum_height(&rules, &own, |address| self.sighting(id, address));
+            let answers = PeerAnswers { number, answers, quorum_height };
             self.world.give(host, Input::PeersAnswered(answers));
         }
     }

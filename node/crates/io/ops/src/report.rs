@@ -108,16 +108,6 @@ pub fn sighting(answer: Answer, channel: &str, rules: &Rules) -> Sighting {
     })
 }
 
-/// Whether the consenters that order are a quorum together with the one at the address `own`. At least
-/// one of them is another.
-pub fn quorum_runs(rules: &Rules, own: &str, seen: impl Fn(&str) -> Sighting) -> bool {
-    let orders =
-        |address: &str| matches!(seen(address), Sighting::Serves(other) if other.has_leader);
-    let others = rules.votes.iter().filter(|(address, _)| *address != own && orders(address));
-    let others: u64 = others.map(|(_, votes)| votes).sum();
-    others > 0 && others + rules.votes.get(own).unwrap_or(&0) >= rules.quorum
-}
-
 /// An orderer's standing as it answers other nodes.
 pub fn to_message(standing: Standing) -> link::Standing {
     link::Standing {

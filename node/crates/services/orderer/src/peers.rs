@@ -7,8 +7,9 @@ use futures::StreamExt as _;
 use futures::future::join_all;
 use tokio::time::timeout;
 use weft_config::{Bundle, PeerAddress};
-use weft_ops::report::{quorum_runs, rules, sighting};
+use weft_ops::report::{rules, sighting};
 use weft_ordering::chain::{PeerAnswer, PeerAnswers};
+use weft_ordering::standing::quorum_height;
 use weft_protos::common::{Block, Status};
 use weft_protos::peer::deliver_client::DeliverClient;
 use weft_protos::peer::deliver_response::Type;
@@ -40,8 +41,8 @@ pub(crate) async fn ask(
     }
     let rules = rules(&bundle).unwrap_or_default();
     let seen = |address: &str| sighting(context.contacts.answer(address), channel.as_str(), &rules);
-    let quorum_runs = quorum_runs(&rules, &context.settings.external_address, seen);
-    PeerAnswers { number, answers: peers.into_iter().zip(answers).collect(), quorum_runs }
+    let quorum_height = quorum_height(&rules, &context.settings.external_address, seen);
+    PeerAnswers { number, answers: peers.into_iter().zip(answers).collect(), quorum_height }
 }
 
 /// A peer that is still opening the channel does not find a block either, so the newest comes first.

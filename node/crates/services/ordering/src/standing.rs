@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use weft_engine::NodeId;
-use weft_report::{Fault, Role, Sighting, Standing};
+use weft_report::{Fault, Role, Rules, Sighting, Standing};
 
 use crate::chain::{ChannelStatus, Doubt};
 
@@ -19,11 +19,17 @@ pub fn of(
     if is_troubled || status.doubt.is_some() || status.has_unlisted_keys || status.onboarding {
         return Standing { role: Role::Observer, doubt: status.doubt.map(Doubt::reported), ..own };
     }
+    let is_led = status.leader.is_some() && own.term > 0;
+    let is_unknown_to_leader = |other: &Standing| is_led && other.term == 0 && !other.has_leader;
     let mut standing = own;
     let address = status.node.and_then(&address_of);
     standing.reaches.extend(address.filter(|_| standing.role.votes()));
     for (address, seen) in sightings {
         let list = match seen {
+            // It has no log yet, and may turn out to have lost one.
+            Sighting::Serves(other) if other.role.votes() && is_unknown_to_leader(other) => {
+                &mut standing.awaits
+            }
             Sighting::Serves(other) if other.role.votes() => &mut standing.reaches,
             Sighting::Answers => &mut standing.reaches,
             Sighting::Awaited => &mut standing.awaits,
@@ -39,6 +45,24 @@ pub fn of(
         Role::Observer | Role::Candidate | Role::Quarantined => false,
     };
     standing
+}
+
+/// The least height up to which the consenters that order are a quorum, together with the one at the
+/// address `own`. At least one of them is another.
+pub fn quorum_height(rules: &Rules, own: &str, seen: impl Fn(&str) -> Sighting) -> Option<u64> {
+    let ordering = rules.votes.iter().filter_map(|(address, votes)| match seen(address) {
+        Sighting::Serves(other) if other.has_leader && address != own => {
+            Some((other.height, *votes))
+        }
+        _ => None,
+    });
+    let mut ordering = Vec::from_iter(ordering);
+    ordering.sort_unstable();
+    let mut present = rules.votes.get(own).copied().unwrap_or(0);
+    ordering.into_iter().find_map(|(height, votes)| {
+        present += votes;
+        (present >= rules.quorum).then_some(height)
+    })
 }
 
 /// The role that an engine's role is reported as.

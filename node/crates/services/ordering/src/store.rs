@@ -15,6 +15,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use prost::Message as _;
+use weft_config::PeerAddress;
 use weft_config::evidence::{Equivocation, EvidenceError};
 use weft_engine::{LogWrite, NodeId, Persist};
 use weft_ledger::block_store::{BlockAppend, BlockStore, BlockStoreError, Tip};
@@ -122,6 +123,11 @@ impl StoreError {
             Self::JoinBlock(_) | Self::Equivocation(_) => false,
         }
     }
+}
+
+/// Whether a [stored peer](ChainStore::peers) is of this orderer's owner.
+pub(crate) fn is_own_peer(peer: &str) -> bool {
+    peer.parse().is_ok_and(|peer: PeerAddress| peer.member.is_none())
 }
 
 fn kv(step: &'static str) -> impl FnOnce(KvError) -> StoreError {
@@ -375,7 +381,8 @@ impl ChainStore {
     }
 
     /// Records that the blocks are a copy from which this consenter begins again, and makes them
-    /// durable. The same write deletes the consensus state of the time when the copy was made.
+    /// durable. The same write deletes the consensus state of the time when the copy was made, and
+    /// the other members' peers: those have answered the restore, or a person has given their blocks up.
     ///
     /// # Errors
     /// [`StoreError::Kv`].
@@ -387,6 +394,8 @@ impl ChainStore {
                 batch.delete(CONSENSUS_STATE, key);
             }
         }
+        let own = Vec::from_iter(self.peers()?.into_iter().filter(|peer| is_own_peer(peer)));
+        batch.put(CONSENSUS_STATE, PEERS, own.join("\n"));
         batch.put(CONSENSUS_STATE, restored.key(), self.height().to_be_bytes().to_vec());
         self.kv.write(batch, Durability::Synced).map_err(kv("finish the copy"))
     }

@@ -46,6 +46,8 @@ pub(super) fn another_header(number: BlockNumber) -> ChainError {
 impl Core {
     pub(super) fn act(&mut self, action: Action) -> Result<(), ChainError> {
         match action {
+            // The engine's earlier action has ended it.
+            _ if self.is_suspended => {}
             Action::Persist(persist) => self.persist(persist),
             Action::Send { to, message } => {
                 let lane = self.engine.as_ref().map(|running| running.engine.lane(&message));
@@ -125,6 +127,9 @@ impl Core {
         let Delivered { block: proposed, signatures } = delivered;
         let (assembled, unchecked) = self.assemble_final(&proposed)?;
         check_hashes(&proposed, &assembled)?;
+        if self.refuses(&assembled.block) {
+            return Ok(());
+        }
         let next = match (proposed.entry.is_config(), &self.bundle) {
             (true, Some(bundle)) => {
                 let next = config_block::next_bundle(bundle, &assembled.block, ValidAt::Issuance);
@@ -252,7 +257,7 @@ impl Core {
     /// Appends a block of another orderer.
     pub(super) fn pulled(&mut self, ticket: Ticket, pulled: Pulled) -> Result<(), ChainError> {
         let number = number_of(&pulled.block);
-        if !self.pulls(ticket) || number != self.tip.height {
+        if !self.pulls(ticket) || number != self.tip.height || self.refuses(&pulled.block) {
             return Ok(());
         }
         self.copy(pulled)?;

@@ -13,6 +13,7 @@ use super::io::{Command, Effect, Ticket};
 use super::state::Core;
 use crate::outcome::Outcome;
 use crate::pull::Pull;
+use crate::store::is_own_peer;
 
 impl Core {
     pub(super) fn obey(&mut self, ticket: Ticket, command: Command) -> Result<(), ChainError> {
@@ -38,7 +39,8 @@ impl Core {
                 self.effects.push(Effect::Resume(restored));
                 self.is_suspended = false;
                 self.reconsider = true;
-                self.inquiry = Inquiry::begin(self.inquiry.peers.clone(), self.now.at);
+                let own = self.inquiry.peers.iter().filter(|peer| is_own_peer(peer)).cloned();
+                self.inquiry = Inquiry::begin(own.collect(), self.now.at);
                 None
             }
         };
@@ -50,7 +52,7 @@ impl Core {
         Ok(())
     }
 
-    fn suspend(&mut self) {
+    pub(super) fn suspend(&mut self) {
         warn!(channel = %self.channel, "suspends consensus");
         self.effects.push(Effect::Suspend);
         self.is_suspended = true;

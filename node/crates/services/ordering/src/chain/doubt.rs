@@ -6,12 +6,15 @@
 //! and has the orderers' signatures stops it until it has that block, which its log or the other
 //! orderers usually give at once. A height that a peer merely reports stops nothing.
 //!
+//! Its log may have a proposal that the channel dropped after the copy was made. So it hears no other
+//! consenter before its owner's peers have answered, and suspends itself rather than write another block
+//! than a peer has shown.
+//!
 //! While a quorum runs, another owner's peer gets to show one block: in a busy channel it could otherwise
 //! always be a moment early, and keep this orderer in doubt. With BFT it then gets to show none, because a
 //! Byzantine leader can have a block that it withholds from all others.
 
 use tracing::warn;
-use weft_config::PeerAddress;
 use weft_config::block::verify_signatures;
 use weft_engine::Millis;
 use weft_msp::ValidAt;
@@ -21,6 +24,7 @@ use super::inquiry::{HOLD, Inquiry};
 use super::io::{Effect, PeerAnswer, PeerAnswers};
 use super::state::Core;
 use super::status::Doubt;
+use crate::store::is_own_peer;
 
 /// The pause between two questions during that wait, and after it.
 const PAUSE: (u64, u64) = (250, 5_000);
@@ -30,14 +34,32 @@ const GRACE: (u64, u64) = (3_000, 15_000);
 impl Core {
     /// Why this orderer orders nothing, if its ledger is in doubt.
     pub(super) fn doubt(&self) -> Option<Doubt> {
-        match self.inquiry.later {
+        match &self.inquiry.later {
             _ if self.is_suspended => Some(Doubt::Suspended),
-            Some((block, since)) if since.plus(self.grace()) <= self.now.at => {
-                Some(Doubt::Outdated { block })
+            Some((header, since)) if since.plus(self.grace()) <= self.now.at => {
+                Some(Doubt::Outdated { block: header.number })
             }
             Some(_) => Some(Doubt::Asking),
             None => self.inquiry.hold.map(|_| Doubt::Asking),
         }
+    }
+
+    /// Whether it drops the other consenters' messages, with which it could decide a block.
+    pub(super) fn is_deaf(&self) -> bool {
+        self.inquiry.hold.is_some() && !self.inquiry.is_heard
+    }
+
+    /// Suspends this orderer if a peer has shown another block in the place of this one.
+    pub(super) fn refuses(&mut self, block: &Block) -> bool {
+        let shown = self.inquiry.later.as_ref().map(|(header, _)| header);
+        let differs = shown
+            .zip(block.header.as_ref())
+            .is_some_and(|(shown, own)| shown.number == own.number && shown != own);
+        if differs {
+            warn!(channel = %self.channel, "a peer has another block than this orderer would write");
+            self.suspend();
+        }
+        differs
     }
 
     fn grace(&self) -> u64 {
@@ -48,7 +70,7 @@ impl Core {
     pub(super) fn inquire(&mut self) {
         let now = self.now.at;
         let inquiry = &mut self.inquiry;
-        if inquiry.later.take_if(|(block, _)| *block < self.tip.height).is_some() {
+        if inquiry.later.take_if(|(header, _)| header.number < self.tip.height).is_some() {
             // The peer may have further blocks.
             inquiry.hold = Some(now.plus(HOLD));
         }
@@ -69,25 +91,29 @@ impl Core {
     }
 
     pub(super) fn inquiry_wakeup(&self) -> Option<Millis> {
-        let outdated = self.inquiry.later.map(|(_, since)| since.plus(self.grace()));
+        let outdated = self.inquiry.later.as_ref().map(|(_, since)| since.plus(self.grace()));
         let outdated = outdated.filter(|at| *at > self.now.at);
         [self.next_question(), self.inquiry.hold, outdated].into_iter().flatten().min()
     }
 
     pub(super) fn peers_answered(&mut self, found: PeerAnswers) {
-        let PeerAnswers { number, answers, quorum_runs } = found;
+        let PeerAnswers { number, answers, quorum_height } = found;
         let has_grown = number < self.tip.height;
         let is_byzantine = self.published.orderer().is_some_and(|it| it.consensus.bft().is_some());
-        self.inquiry.hold.take_if(|_| quorum_runs);
+        // A quorum with more blocks may be one that has gone on without this orderer.
+        self.inquiry.hold.take_if(|_| quorum_height.is_some_and(|at| at <= self.tip.height));
+        let is_awaited = |(peer, answer): &(String, PeerAnswer)| {
+            is_own_peer(peer) && matches!(answer, PeerAnswer::Silent)
+        };
+        self.inquiry.is_heard |= quorum_height.is_some() || !answers.iter().any(is_awaited);
         for (peer, answer) in answers {
-            let is_limited =
-                quorum_runs && peer.parse().is_ok_and(|it: PeerAddress| it.member.is_some());
+            let is_limited = quorum_height.is_some() && !is_own_peer(&peer);
             let stays_open = match answer {
                 _ if is_limited && is_byzantine => false,
                 PeerAnswer::Block(_) if has_grown => !is_limited,
                 PeerAnswer::Block(block) if self.continues_chain(&block) => {
                     warn!(channel = %self.channel, peer, block = number, "a peer has a later block");
-                    self.inquiry.later = Some((number, self.now.at));
+                    self.inquiry.later = block.header.map(|header| (header, self.now.at));
                     !is_limited
                 }
                 PeerAnswer::Block(_) | PeerAnswer::Nothing => false,

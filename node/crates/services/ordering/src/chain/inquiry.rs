@@ -4,7 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use weft_engine::Millis;
+use weft_protos::common::BlockHeader;
 use weft_types::BlockNumber;
+
+use crate::store::is_own_peer;
 
 /// The longest wait for silent peers, milliseconds.
 pub(super) const HOLD: u64 = 10_000;
@@ -21,8 +24,10 @@ pub(super) struct Inquiry {
     pub held_to: BlockNumber,
     /// When they are asked next; `None` while their answers are awaited.
     pub next: Option<Millis>,
-    /// The number of a verified block that the chain lacks, and when it was shown.
-    pub later: Option<(BlockNumber, Millis)>,
+    /// The header of a verified block that the chain lacks, and when it was shown.
+    pub later: Option<(BlockHeader, Millis)>,
+    /// Whether all of the owner's peers have answered once, or a quorum was seen to run.
+    pub is_heard: bool,
 }
 
 impl Inquiry {
@@ -30,13 +35,15 @@ impl Inquiry {
     pub fn begin(peers: Arc<[String]>, now: Millis) -> Self {
         let hold = (!peers.is_empty()).then(|| now.plus(HOLD));
         let open = peers.iter().cloned().collect();
-        Self { peers, open, hold, held_to: 0, next: Some(now), later: None }
+        Self { peers, open, hold, held_to: 0, next: Some(now), later: None, is_heard: false }
     }
 
-    /// Replaces the peers. The new ones are asked, and not waited for.
+    /// Replaces the peers. The owner's new ones are asked, and not waited for. Another member names new
+    /// ones whenever it likes, so those count from the next start on.
     pub fn set_peers(&mut self, peers: Vec<String>, now: Millis) {
         self.open.retain(|peer| peers.contains(peer));
-        self.open.extend(peers.iter().filter(|peer| !self.peers.contains(peer)).cloned());
+        let is_new = |peer: &&String| is_own_peer(peer) && !self.peers.contains(peer);
+        self.open.extend(peers.iter().filter(is_new).cloned());
         self.next = self.next.map(|_| now);
         self.peers = peers.into();
     }

@@ -91,8 +91,8 @@ pub struct PeerAnswers {
     pub number: BlockNumber,
     /// The answers, each with the peer's address.
     pub answers: Vec<(String, PeerAnswer)>,
-    /// Whether the consenters that order are a quorum with this one.
-    pub quorum_runs: bool,
+    /// The [height](crate::standing::quorum_height) of the consenters that order, if they are a quorum.
+    pub quorum_height: Option<u64>,
 }
 
 /// A peer's answer to a request for a block.

@@ -216,6 +216,7 @@ impl Core {
         }
         match input {
             Input::Time => self.handle_time()?,
+            Input::Message { .. } if self.is_deaf() => {}
             Input::Message { from, message } => {
                 self.eviction.heard = now.at;
                 self.eviction.returns = false;
