@@ -13,7 +13,7 @@ use weft_msp::NodeRole;
 use weft_ordering_sim::fixture::Kind;
 use weft_plan::consortium::change::Change;
 use weft_plan::signatures::SignedUpdate;
-use weft_plan::verdict::Commits;
+use weft_plan::verdict::{Commits, Finding};
 use weft_protos::board::{self, Stance, Vote};
 use weft_protos::common::Config;
 use weft_report::{Doubt, Role, Standing};
@@ -237,10 +237,18 @@ impl Plot<'_> {
             let verdict = self.all.companies[index].verdict().await;
             match verdict.commits {
                 Commits::Yes => return Ok(()),
+                // Nobody can tell whether a leader that denies its role will order the next transaction.
+                Commits::No(Finding::NoLeader) if self.leads_in_disguise() => return Ok(()),
                 _ if Instant::now() < deadline => sleep(PAUSE).await,
                 _ => return Err(Violation::FalseAlarm(index, verdict.sentence())),
             }
         }
+    }
+
+    fn leads_in_disguise(&self) -> bool {
+        let (net, orderer) = (self.all.net.now(), self.all.companies[self.hostile].orderers[0]);
+        net.machines[orderer].pretence.as_ref().is_some_and(|claim| !claim.role.votes())
+            && net.standing(orderer).is_some_and(|truth| truth.role == Role::Leader)
     }
 
     /// Whether the config has neither of its organizations, and each other company's consenter.

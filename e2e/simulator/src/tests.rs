@@ -48,10 +48,11 @@ fn random_histories() {
 }
 
 /// 647: old copies decide a proposal from their logs. 249: they take a quorum that has gone on for their
-/// own. 577: a copy from before its new id counts as a voter.
+/// own. 577: a copy from before its new id counts as a voter. 979: a copy follows a leader, and never
+/// gets a block.
 #[test]
 fn histories_with_old_copies_that_once_failed() {
-    for seed in [647, 249, 577] {
+    for seed in [647, 249, 577, 979] {
         run(seed, 50, Flaw::default()).unwrap_or_else(|failure| panic!("{seed}: {failure}"));
     }
 }

@@ -197,6 +197,8 @@ impl Ledgers<'_> {
             Err(Hindrance::Obstacle(
                 Obstacle::Led { are_lagging: false, .. } | Obstacle::Awaited { .. },
             )) => {}
+            // An owner that has suspended its orderers waits for these, and its peers cannot catch up.
+            Err(Hindrance::Obstacle(Obstacle::Unheard { is_awaited: true, .. })) => {}
             Err(hindrance) => return Err(hindrance),
         }
         for node in orderers {

@@ -28,6 +28,8 @@ pub enum Obstacle {
         members: BTreeMap<MspId, String>,
         /// Whether every call failed. A refused certificate can look like a node that is down.
         may_be_locked_out: bool,
+        /// Whether another owner's orderer is suspended already.
+        is_awaited: bool,
     },
     /// Ledgers are on another branch than the backup.
     #[error(

@@ -229,7 +229,14 @@ impl Findings {
         members.retain(|msp_id, _| matters(msp_id));
         if !members.is_empty() {
             let may_be_locked_out = self.heights.is_empty() && !self.failures.is_empty();
-            return Err(Obstacle::Unheard { channel, height, members, may_be_locked_out });
+            let is_awaited = self.doubts.values().any(|doubt| *doubt == Doubt::Suspended);
+            return Err(Obstacle::Unheard {
+                channel,
+                height,
+                members,
+                may_be_locked_out,
+                is_awaited,
+            });
         }
         if self.at_own_peers > height {
             return Err(Obstacle::Gap { channel, first: height, last: self.at_own_peers - 1 });

@@ -163,10 +163,7 @@ impl<'a> Ordering<'a> {
         let has_quorum = |standing: &Standing| self.reached(standing) >= rules.quorum;
         let mut leaders = self.standings().filter(|other| other.role == Role::Leader);
         if has_quorum(standing) || !rules.is_byzantine && leaders.any(has_quorum) {
-            // A Byzantine leader may deny that it leads. If it does not order either, the quorum replaces it.
-            let is_led =
-                standing.has_leader || rules.is_byzantine && standing.role == Role::Follower;
-            return if is_led { Commits::Yes } else { Commits::No(Finding::NoLeader) };
+            return if standing.has_leader { Commits::Yes } else { Commits::No(Finding::NoLeader) };
         }
         let awaited = self.votes(standing.awaits.iter().map(String::as_str));
         match standing.awaits.first() {

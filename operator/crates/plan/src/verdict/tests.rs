@@ -208,18 +208,6 @@ fn one_byzantine_orderer_changes_no_verdict() {
 }
 
 #[test]
-fn a_byzantine_leader_that_denies_its_role_hides_no_quorum() {
-    let mut scene = Scene::bft(&[0, 1, 2]).sees(3, Sighting::Serves(Standing::default()));
-    for index in 0..3 {
-        let known = scene.standings[&address(index)].clone();
-        let unled = Standing { role: Role::Follower, has_leader: false, ..known };
-        scene.standings.insert(address(index), unled.clone());
-        scene = scene.sees(index, Sighting::Serves(unled));
-    }
-    assert_eq!([scene.verdict().commits, scene.at_member().commits], [Commits::Yes, Commits::Yes]);
-}
-
-#[test]
 fn a_peer_that_is_cut_off_or_removed_commits_nothing_although_the_orderers_order() {
     let all = |seen: Sighting| {
         (0..3).fold(Scene::raft(&[0, 1, 2]), |scene, at| scene.sees(at, seen.clone()))

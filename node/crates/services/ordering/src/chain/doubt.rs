@@ -30,6 +30,8 @@ use crate::store::is_own_peer;
 const PAUSE: (u64, u64) = (250, 5_000);
 /// The bounds of the time in which the log or the other orderers may still give a block.
 const GRACE: (u64, u64) = (3_000, 15_000);
+/// The time after which a follower that still lacks that block gives up its log.
+const STUCK: u64 = 60_000;
 
 impl Core {
     /// Why this orderer orders nothing, if its ledger is in doubt.
@@ -60,6 +62,14 @@ impl Core {
             self.suspend();
         }
         differs
+    }
+
+    /// From when on its log counts as useless: it follows a leader, and never gets the block that a peer
+    /// has shown. The log may be of an earlier id, or have decisions that old copies took among themselves.
+    pub(super) fn stuck_at(&self) -> Option<Millis> {
+        let (_, since) = self.inquiry.later.as_ref()?;
+        let follows = self.leader.is_some_and(|leader| Some(leader) != self.node());
+        (follows && self.pulling.is_none()).then(|| since.plus(STUCK))
     }
 
     fn grace(&self) -> u64 {

@@ -291,7 +291,7 @@ impl Core {
         let heard = (status.consenters.len() > 1).then_some(self.eviction.heard);
         let since = status.leaderless_since.into_iter().chain(heard).min()?;
         let unwelcome = heard.filter(|_| self.eviction.returns).map(|at| at.plus(MIN_SUSPICION));
-        unwelcome.into_iter().chain([since.plus(self.suspicion())]).min()
+        unwelcome.into_iter().chain(self.stuck_at()).chain([since.plus(self.suspicion())]).min()
     }
 
     fn suspicion(&self) -> u64 {
@@ -309,7 +309,8 @@ impl Core {
         let Ok(applied) = consenters::applied(&bundle, &metadata, height) else { return Ok(()) };
         let changed =
             self.engine.as_ref().map(|running| running.protocol.engine()) != engine_of(&bundle);
-        if applied.consenters.contains(node) && !changed {
+        let is_stuck = self.stuck_at().is_some_and(|at| at <= self.now.at);
+        if applied.consenters.contains(node) && !changed && !is_stuck {
             // Not removed, but the present leader may have another certificate.
             let view = ClusterView::new(&bundle, &applied.consenters);
             self.later = Some((bundle.sequence(), view));
