@@ -98,16 +98,17 @@ impl World {
 
     pub(super) fn look_ahead(&self, host: u64, from: ChainEnd, trusted: &Bundle) -> Option<Ahead> {
         let own = self.hosts[host as usize].node.endpoint.to_string();
-        let sources = weft_ordering::pull::sources(&own, trusted);
-        let newest = sources
-            .into_iter()
-            .filter_map(|source| self.height_at(host, &source).map(|height| (height, source)));
-        let (height, source) = newest.max_by_key(|(height, _)| *height)?;
+        let mut sources = weft_ordering::pull::sources(&own, trusted);
+        sources.retain(|source| self.height_at(host, source).is_some());
+        let height = sources.iter().filter_map(|source| self.height_at(host, source)).max()?;
         let mut bundle = from.bundle.clone().unwrap_or_else(|| trusted.clone());
         let mut pull = Pull::new(fixture::channel(), own, from, Some(height), trusted.clone());
         let mut last = None;
         while pull.wants_more() {
-            let pulled = pull.take(self.block_at(&source, pull.height())?).ok()?;
+            // As a real orderer does, it asks the next source for a block that does not verify.
+            let number = pull.height();
+            let mut copies = sources.iter().filter_map(|source| self.block_at(source, number));
+            let Some(pulled) = copies.find_map(|block| pull.take(block).ok()) else { break };
             bundle = pulled.next.unwrap_or(bundle);
             last = Some(pulled.block);
         }
