@@ -183,7 +183,7 @@ impl Story {
         self.assert_nothing_lost(written.keys).await;
     }
 
-    /// All members have one chain, with these keys and those of the chapters.
+    /// All members have one chain, with these keys and the keys that the chapters wrote.
     pub async fn assert_nothing_lost(&self, written: Vec<String>) {
         let keys = [written, self.acknowledged.take()].concat();
         until("one chain at all peers", Instant::now() + PATIENCE, async || self.compare().await)
