@@ -86,7 +86,8 @@ fn insertions(text: &str, hash: &str) -> impl Iterator<Item = String> {
     let line_end = if text.contains("\r\n") { "\r\n" } else { "\n" };
     text.match_indices(NEIGHBOUR).flat_map(move |(at, _)| {
         let before = text[..at].strip_suffix(['"', '\'']).unwrap_or(&text[..at]);
-        let (quote, after) = (&text[before.len()..at], &text[before.len()..]);
+        let quote = &text[before.len()..at];
+        let after = &text[before.len()..];
         let indent = &before[before.trim_end_matches(' ').len()..];
         let field = format!("{quote}{FIELD}{quote}: \"{hash}\"");
         [format!("{before}{field}{line_end}{indent}{after}"), format!("{before}{field}, {after}")]
