@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// Where reasons are given.
-const SOURCES: [&str; 11] = [
+const SOURCES: [&str; 12] = [
     "src/controllers",
     "crates/converge/src",
     "crates/objects/src/conditions.rs",
@@ -18,6 +18,7 @@ const SOURCES: [&str; 11] = [
     "crates/plan/src/consortium/turn.rs",
     "crates/plan/src/facts.rs",
     "crates/plan/src/joining.rs",
+    "crates/plan/src/restore/obstacle.rs",
     "crates/plan/src/verdict/finding.rs",
 ];
 
