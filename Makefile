@@ -109,9 +109,10 @@ NEXTEST_PROFILE = $(if $(ISOLATED),isolated,shared-ports)
 SIDE_BY_SIDE = $(and $(ISOLATED),$(shell [ $$(nproc) -lt 4 ] || echo yes))
 
 test: test-tools ## everything that can be tested without a cluster; TESTS chooses Rust tests by name
-	@$(STAGE) "make test" $(SUBMAKE) $(if $(SIDE_BY_SIDE),-j2) --keep-going test-clients test-rust
+	@$(STAGE) "make test" $(SUBMAKE) $(if $(SIDE_BY_SIDE),-j2) --keep-going test-clients test-rust \
+	  $(if $(WITH_LONG),,SIMULATIONS_APART=1)
 
-.PHONY: test-changed test-all-status test-docs test-suites test-archive clippy
+.PHONY: test-simulations test-changed test-all-status test-docs test-suites test-archive clippy
 
 test-changed: ## the tests of the crates that differ from BASE, and of their dependents; NETWORKS=1 adds all on networks, LIST=1 only prints
 	@$(if $(filter 1,$(LIST)),,$(STAGE) "make test-changed") python3 .ci/changes
@@ -141,16 +142,24 @@ test-kafka: test-tools
 
 test-clients: test-programs test-kafka
 ifeq ($(TESTS),)
-	@$(SUBMAKE) --keep-going --assume-old=test-programs --assume-old=test-kafka test-suites test-docs
+	@$(SUBMAKE) -j2 --keep-going --assume-old=test-programs --assume-old=test-kafka \
+	  test-suites $(if $(SIMULATIONS_APART),test-simulations) test-docs
 endif
 
 WITH_LONG := $(or $(TESTS),$(filter 1,$(WEFT_LONG)))
+NEXTEST = cargo nextest run --binaries-metadata $(TEST_PROGRAMS) --profile $(NEXTEST_PROFILE)
+
+# These open no port and wait for no real clock, so they can do with the processor time that the
+# clients' suites leave.
+SIMULATIONS := package(/^weft-(bft|consensus|ordering-sim|paxos|plan|simulator|work)$$/)
+
+test-simulations: test-programs
+	$(STAGE) "simulations" nice -n 19 $(NEXTEST) --test-threads 2 -E '$(SIMULATIONS)'
 
 test-rust: test-programs test-kafka
 	@$(if $(WITH_LONG),,.ci/skip "the long variants in .config/nextest.toml" "they run only with WEFT_LONG=1")
-	$(STAGE) "Rust tests" cargo nextest run \
-	  --binaries-metadata $(TEST_PROGRAMS) --test-threads $(TEST_THREADS) --profile $(NEXTEST_PROFILE) \
-	  $(if $(WITH_LONG),--ignore-default-filter) $(TESTS)
+	$(STAGE) "Rust tests" $(NEXTEST) --test-threads $(TEST_THREADS) \
+	  $(if $(SIMULATIONS_APART),-E 'not $(SIMULATIONS)') $(if $(WITH_LONG),--ignore-default-filter) $(TESTS)
 
 # What fails for real: processes, links, disks, clocks; floods; certificates; replays.
 FAULTS := $(patsubst e2e/tests/%.rs,%,$(wildcard e2e/tests/fault_*.rs)) flood replay

@@ -38,6 +38,9 @@ const ARCHIVE: &str = "WEFT_FIXTURE";
 /// The directory in which the fixtures were written.
 const WRITTEN_IN: &str = "/srv/ledger";
 
+/// Each Kafka fixture has three brokers, so only the oldest is opened in every run.
+const OLDEST_KAFKA: &str = "5e2aab0c/kafka.tar.xz";
+
 /// Declares a test for each fixture, which opens it as each release wrote it.
 macro_rules! fixtures {
     ($($name:ident: $check:path,)*) => {
@@ -47,7 +50,7 @@ macro_rules! fixtures {
             async fn $name() {
                 match std::env::var_os(ARCHIVE) {
                     Some(archive) => $check(Fixture::unpack(Path::new(&archive))).await,
-                    None => open_in_own_processes(stringify!($name)),
+                    None => open_in_own_processes(stringify!($name), |path| !is_later_kafka(path)),
                 }
             }
         )*
@@ -91,9 +94,18 @@ fn every_fixture_has_a_test() {
     }
 }
 
-/// Runs the test again for all archives at once, as each mostly waits. Channel configs name the ports,
+fn is_later_kafka(archive: &Path) -> bool {
+    archive.ends_with("kafka.tar.xz") && !archive.ends_with(OLDEST_KAFKA)
+}
+
+#[test]
+fn kafka_of_later_releases() {
+    open_in_own_processes("kafka", is_later_kafka);
+}
+
+/// Runs the test again for the chosen archives at once, as each mostly waits. Channel configs name the ports,
 /// so each gets a network namespace. Where the system allows none, the fixtures take turns.
-fn open_in_own_processes(test: &str) {
+fn open_in_own_processes(test: &str, is_chosen: fn(&Path) -> bool) {
     if test == "kafka" {
         if !weft_skip::has_program("mvn") {
             return;
@@ -104,7 +116,8 @@ fn open_in_own_processes(test: &str) {
     let namespace = ["unshare", "-rn", "sh", "-c", "ip link set lo up && exec \"$@\"", "sh"];
     let lock = ["flock", "--close", FIXTURES];
     let wrapper = if can_run_apart() { &namespace[..] } else { &lock };
-    let own: Vec<_> = archives().into_iter().filter(|(name, _)| name == test).collect();
+    let mut own = archives();
+    own.retain(|(name, path)| name == test && is_chosen(path));
     assert!(!own.is_empty(), "no release has the fixture {test}");
     let open = |archive: &Path| {
         let mut command = Command::new(wrapper[0]);
