@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand};
 use indicatif::{ProgressBar, ProgressFinish};
 use weft_client::{Blocks, ClientError, Orderer};
-use weft_config::Bundle;
+use weft_config::{Bundle, Endpoint};
 use weft_crypto::Certificate;
 use weft_model::text::report;
 use weft_protos::common::{Block, Status};
@@ -109,10 +109,9 @@ async fn of_orderer(reached: &Reached, address: &str) -> Result<(Blocks, u64), C
     let config =
         reached.peer().config(&reached.channel).await.map_err(|error| reached.error(error))?;
     let bundle = Bundle::new(reached.channel.clone(), config)?;
-    let owners = address.parse().map(|at| bundle.orderer_owners(&at)).unwrap_or_default();
-    let cas =
-        bundle.tls_cas().into_iter().filter(|(id, _)| owners.is_empty() || owners.contains(id));
-    let roots = cas.filter_map(|(_, pem)| Certificate::from_channel_pem(pem).ok());
+    let endpoint: Endpoint = address.parse().map_err(|error| report(&error))?;
+    let cas = bundle.orderer_tls_cas(&endpoint).into_iter();
+    let roots = cas.filter_map(|pem| Certificate::from_channel_pem(pem).ok());
     let orderer =
         Orderer::new(reached.connection.to(address, roots.collect())?, reached.signer.clone());
     let newest = orderer.blocks(&reached.channel, Position::Newest).await?.next().await?;

@@ -226,13 +226,9 @@ impl Target {
 }
 
 pub(crate) fn orderers_of(bundle: &Bundle) -> Vec<Node> {
-    // Only the CAs of its own organization vouch for an orderer.
     let roots_of = |endpoint: &Endpoint| {
-        let owners = bundle.orderer_owners(endpoint);
-        let mut cas = bundle.tls_cas();
-        cas.retain(|(id, _)| bundle.orderer().is_some_and(|group| group.org_of(id).is_some()));
-        cas.retain(|(id, _)| owners.is_empty() || owners.contains(id));
-        Vec::from_iter(cas.into_iter().map(|(_, pem)| String::from_utf8_lossy(pem))).join("\n")
+        let cas = bundle.orderer_tls_cas(endpoint).into_iter();
+        Vec::from_iter(cas.map(|pem| String::from_utf8_lossy(pem))).join("\n")
     };
     let node = |(msp_id, endpoint): (Option<&MspId>, &Endpoint)| Node {
         name: endpoint.to_string(),

@@ -67,6 +67,16 @@ impl Bundle {
         cas.collect()
     }
 
+    /// The TLS CAs that vouch for the orderer at an address: its owners', or all ordering organizations'
+    /// if the config names no owner.
+    #[must_use]
+    pub fn orderer_tls_cas(&self, address: &Endpoint) -> Vec<&Bytes> {
+        let owners = self.orderer_owners(address);
+        let orders = |id: &MspId| self.orderer().is_some_and(|group| group.org_of(id).is_some());
+        let vouches = |id: &MspId| orders(id) && (owners.is_empty() || owners.contains(&id));
+        self.tls_cas().into_iter().filter(|(id, _)| vouches(id)).map(|(_, pem)| pem).collect()
+    }
+
     fn bft_consenters(&self) -> &[BftConsenter] {
         let orderer = self.orderer().filter(|orderer| orderer.consensus.bft().is_some());
         orderer.map_or(&[], |orderer| orderer.consenters.as_slice())
