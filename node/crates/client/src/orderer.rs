@@ -146,20 +146,23 @@ impl Orderer {
         Ok(self.within("ask for its role", call).await?.map(|leads| leads == "true"))
     }
 
-    /// The orderer's account of its part in a channel. `None` if it gives none: it is Fabric's or of an
-    /// earlier release, lacks the channel, or is shown no member's TLS certificate.
+    /// The orderer's account of its part in a channel. `None` if it is Fabric's or of an earlier
+    /// release, and has no such call.
     ///
     /// # Errors
-    /// [`ClientError::Rpc`], [`ClientError::Timeout`].
+    /// [`ClientError::Rpc`], also if it lacks the channel or is shown no member's TLS certificate;
+    /// [`ClientError::Timeout`].
     pub async fn standing(&self, channel: &ChannelId) -> Result<Option<Standing>, ClientError> {
-        use tonic::Code::{PermissionDenied, Unimplemented};
         let mut rpc = RoutingClient::new(self.connection.channel());
+        let withheld = || tonic::Status::not_found("no such channel has the caller's TLS CA");
         let call = async {
             match rpc.survey(Nothing {}).await {
-                Err(status) if matches!(status.code(), Unimplemented | PermissionDenied) => {
-                    Ok(None)
+                Err(status) if status.code() == tonic::Code::Unimplemented => Ok(None),
+                Err(status) => Err(status),
+                Ok(all) => {
+                    let standing = all.into_inner().channels.remove(channel.as_str());
+                    standing.map(Some).ok_or_else(withheld)
                 }
-                answer => answer.map(|all| all.into_inner().channels.remove(channel.as_str())),
             }
         };
         self.within("ask for its standing", call).await
