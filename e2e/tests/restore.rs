@@ -330,12 +330,25 @@ async fn a_copy_from_before_an_admission_asks_the_member_that_a_surviving_peer_k
     let refusal = founder.apply(FOUNDER).await.unwrap_err().to_string();
     assert!(refusal.contains("failed to ask Org2MSP"), "{refusal}");
 
-    // Without that peer, only the partner can notice the loss.
+    // Without that peer, only the partner can notice the loss. Its peer offers the next block.
     founder.down().await.unwrap();
     copy_directory(&backup, &founder.dir());
     founder.up().await.unwrap();
+    let notes = partner.weft(&Vec::from_iter(up.split(' '))).unwrap();
+    assert!(!String::from_utf8_lossy(&notes.stdout).contains("ready in"), "{notes:?}");
+    let can_commit = || founder.weft(&["status"]).unwrap().status.success();
+    eventually("the founder to stop", || async { !can_commit() }).await;
+    let refusal = founder.up().await.unwrap_err().to_string();
+    assert!(refusal.contains("does not name has block"), "{refusal}");
+    assert!(refusal.contains("accept the loss at unknown.supply"), "{refusal}");
+
+    // Once its blocks are given up, the partner stops nothing.
+    let own = founder.dir().with_file_name("manifest.yaml").display().to_string();
+    run(&founder, &format!("up --detach -f {own} --accept-loss-at unknown.supply"));
+    partner.down().await.unwrap();
     let notes = run(&partner, &up);
     assert!(notes.contains("orderers refuse") && !notes.contains("ready in"), "{notes}");
+    assert!(can_commit());
 }
 
 async fn orderers_go_on_from_blocks_alone(consensus: &str, replicas: u32) {

@@ -13,7 +13,7 @@ use prost::Message as _;
 use weft_channels::{Opened, Stores as _};
 use weft_ledger::kv::Durability;
 use weft_ledger::kv::column::ORDERER_COLUMNS;
-use weft_ordering::store::{ChainStore, Restored};
+use weft_ordering::store::{ChainStore, Resumption};
 use weft_protos::common::Block;
 use weft_settings::Storage;
 use weft_types::ChannelId;
@@ -56,6 +56,9 @@ enum Action {
         /// Other consenters keep their logs.
         #[arg(long)]
         beside_others: bool,
+        /// A person has given up the blocks that may follow these.
+        #[arg(long = "accept-loss")]
+        is_loss_accepted: bool,
     },
     /// Append those blocks too, and have the orderer take no part in consensus until it is resumed.
     Suspend,
@@ -81,13 +84,13 @@ fn act(args: &ChainArgs) -> anyhow::Result<()> {
                 write_block(&store, number, &mut output)?;
             }
         }
-        Action::Resume { beside_others } => {
+        Action::Resume { beside_others, is_loss_accepted } => {
             append_input(&store)?;
-            store.set_restored(Restored::new(beside_others))?;
+            store.set_restored(Resumption { beside_others, is_loss_accepted })?;
         }
         Action::Suspend => {
             append_input(&store)?;
-            store.suspend()?;
+            store.suspend(None)?;
         }
     }
     Ok(output.flush()?)

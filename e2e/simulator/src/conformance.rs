@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::StreamExt as _;
 use tokio::time::{Instant, sleep};
-use weft_client::ClientError;
+use weft_client::{ClientError, Resumption};
 use weft_converge::nodes::{Command, Node};
 use weft_converge::{Access, NodeRef, reports};
 use weft_msp::SigningIdentity;
@@ -117,7 +117,7 @@ impl Suite<'_> {
         let Self { id, orderer, subject, .. } = self;
         let peers = [subject.peer.address.clone()];
         orderer.command(id, Command::Peers(&peers)).await.unwrap();
-        let resume = Command::Resume { beside_others: false };
+        let resume = Command::Resume(Resumption::default());
         assert!(orderer.command(id, resume).await.is_err(), "it is not suspended");
         orderer.command(id, Command::Suspend).await.unwrap();
         let is_stuck =

@@ -11,7 +11,7 @@ use weft_files::{PRIVATE, durable};
 use weft_ledger::kv::{Batch, Durability, Kv};
 use weft_ledger::pruning::Pruner;
 use weft_ledger_rocks::RocksKv;
-use weft_ordering::store::{ChainStore, Restored};
+use weft_ordering::store::{ChainStore, Resumption};
 use weft_protos::backup::record::Kind;
 use weft_protos::backup::{Entries, Store};
 use weft_protos::common::Block;
@@ -67,7 +67,7 @@ struct Chain {
     name: String,
     store: Arc<ChainStore>,
     /// `None` for a chain that stays suspended.
-    restored: Option<Restored>,
+    restored: Option<Resumption>,
     pruner: Option<Pruner>,
     unpruned_bytes: usize,
 }
@@ -101,7 +101,8 @@ impl Target {
             false => durable::replace(&folder.join(HEADER), &store.data_key, PRIVATE),
         };
         let name = store.name.clone();
-        let restored = (!is_suspended).then(|| Restored::new(store.beside_others));
+        let Store { beside_others, is_loss_accepted, .. } = *store;
+        let restored = (!is_suspended).then_some(Resumption { beside_others, is_loss_accepted });
         let store = RocksKv::open_marked(path, shelf.columns, shelf.options.clone(), data_key)?;
         Ok(match shelf.content {
             Content::Entries => Self::Entries(store, Batch::new()),
@@ -123,7 +124,7 @@ impl Target {
             Self::Entries(store, last) => Ok(store.write(last, Durability::Synced)?),
             Self::Blocks(chain) => match chain.restored {
                 Some(restored) => Ok(chain.store.set_restored(restored)?),
-                None => Ok(chain.store.suspend()?),
+                None => Ok(chain.store.suspend(None)?),
             },
         }
     }

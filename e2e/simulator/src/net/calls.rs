@@ -7,13 +7,12 @@ use std::time::Duration;
 use async_trait::async_trait;
 use futures::{StreamExt as _, stream};
 use tokio::time::sleep;
-use weft_client::{Cause, ChannelInfo, ClientError};
+use weft_client::{Cause, ChannelInfo, ClientError, Resumption};
 use weft_config::block::last_config_index;
 use weft_converge::nodes::{Answer, Blocks, Command, Node, Nodes};
 use weft_converge::{Actor, NodeRef};
 use weft_crypto::Certificate;
-use weft_ordering::chain;
-use weft_ordering::store::Restored;
+use weft_ordering::{chain, store};
 use weft_ordering_sim::fixture;
 use weft_protos::board;
 use weft_protos::common::{Block, BlockchainInfo, Config, Envelope, Status};
@@ -258,8 +257,8 @@ impl Node for Callee {
             Command::Peers(peers) => chain::Command::Peers(peers.to_vec()),
             Command::Suspend => chain::Command::Suspend,
             Command::Append(block) => chain::Command::Append(block.clone()),
-            Command::Resume { beside_others } => {
-                chain::Command::Resume(Restored::new(beside_others))
+            Command::Resume(Resumption { beside_others, is_loss_accepted }) => {
+                chain::Command::Resume(store::Resumption { beside_others, is_loss_accepted })
             }
             Command::Leave => {
                 let leave = |net: &mut Net, id| net.host(id).map(|it| net.world.replace_disk(it));

@@ -68,6 +68,7 @@ impl Net {
             failure: self.failure(id),
             unavailable: status.and_then(|status| status.trouble.clone()),
             doubt: doubt.map(str::to_owned),
+            offered_block: status.and_then(|status| status.offered),
             peers: status.map(|status| status.peers.to_vec()),
         })
     }

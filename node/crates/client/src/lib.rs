@@ -41,7 +41,7 @@ pub use gateway::{Call, Gateway, Submitted};
 pub use members::Member;
 pub use operations::Operations;
 pub use orderer::Orderer;
-pub use participation::{ChannelInfo, Participation};
+pub use participation::{ChannelInfo, Participation, Resumption};
 pub use peer::Peer;
 pub use streams::{Answers, Blocks};
 

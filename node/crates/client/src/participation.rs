@@ -39,10 +39,23 @@ pub struct ChannelInfo {
     /// `asking`, `outdated` or `suspended` while the ledger may be an old copy.
     #[serde(default)]
     pub doubt: Option<String>,
+    /// The number of a block that a peer has offered, and that the ledger lacks.
+    #[serde(default)]
+    pub offered_block: Option<u64>,
     /// The peers that the orderer compares its ledger with; `None` if it compares it with none, as
     /// Fabric's orderers and those of release 0.2.0.
     #[serde(default)]
     pub peers: Option<Vec<String>>,
+}
+
+/// How a suspended orderer begins again.
+#[derive(Clone, Copy, Debug, Default, serde::Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Resumption {
+    /// Whether other consenters keep their votes.
+    pub beside_others: bool,
+    /// Whether a person has given up the blocks that may follow its own.
+    pub is_loss_accepted: bool,
 }
 
 #[derive(Deserialize)]
@@ -184,18 +197,13 @@ impl Participation {
         self.obeyed(self.client.post_bytes(&url, block.encode_to_vec().into()).await)
     }
 
-    /// Has a suspended orderer discard its votes and begin again. With `beside_others`, other
-    /// consenters keep theirs.
+    /// Has a suspended orderer discard its votes and begin again.
     ///
     /// # Errors
     /// [`ClientError::Https`] or [`ClientError::Participation`].
-    pub async fn resume(
-        &self,
-        channel: &ChannelId,
-        beside_others: bool,
-    ) -> Result<(), ClientError> {
+    pub async fn resume(&self, channel: &ChannelId, how: Resumption) -> Result<(), ClientError> {
         let url = self.url(&format!("/{channel}/resume"));
-        self.obeyed(self.client.post_json(&url, &json!({ "besideOthers": beside_others })).await)
+        self.obeyed(self.client.post_json(&url, &json!(how)).await)
     }
 
     fn obeyed(

@@ -247,7 +247,7 @@ impl Node for Remote {
             Command::Peers(peers) => orderer.set_peers(channel, peers).await,
             Command::Suspend => orderer.suspend(channel).await,
             Command::Append(block) => orderer.append(channel, block).await,
-            Command::Resume { beside_others } => orderer.resume(channel, beside_others).await,
+            Command::Resume(how) => orderer.resume(channel, how).await,
             Command::Leave => orderer.remove(channel).await,
         }
     }

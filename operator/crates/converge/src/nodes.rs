@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use async_trait::async_trait;
 use futures::stream::BoxStream;
-use weft_client::{ChannelInfo, ClientError};
+use weft_client::{ChannelInfo, ClientError, Resumption};
 use weft_crypto::Certificate;
 use weft_protos::board;
 use weft_protos::common::{Block, BlockchainInfo, Config, Envelope};
@@ -110,10 +110,7 @@ pub enum Command<'a> {
     /// Add the next block while it is suspended.
     Append(&'a Block),
     /// Discard the votes, and begin again.
-    Resume {
-        /// Whether other consenters keep their votes.
-        beside_others: bool,
-    },
+    Resume(Resumption),
     /// Leave the channel, and delete its ledger.
     Leave,
 }

@@ -217,6 +217,7 @@ async fn orderer_channels(
             failure: info.failure,
             unavailable: info.unavailable,
             doubt: info.doubt.as_deref().and_then(Doubt::named),
+            offered: info.offered_block,
             peers: info.peers,
             ..OrdererChannel::default()
         };

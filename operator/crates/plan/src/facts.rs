@@ -28,6 +28,8 @@ pub struct OrdererChannel {
     pub unavailable: Option<String>,
     /// Whether its ledger may be an old copy.
     pub doubt: Option<Doubt>,
+    /// The number of a verified block that a peer has offered, and that its ledger lacks.
+    pub offered: Option<u64>,
     /// The peers that it compares its ledger with; `None` if it cannot.
     pub peers: Option<Vec<String>>,
 }

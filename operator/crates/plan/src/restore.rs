@@ -16,7 +16,7 @@ mod tests;
 use std::collections::BTreeSet;
 
 pub use chain::ChainEnd;
-pub use obstacle::{CONSENT_NEEDED, Obstacle};
+pub use obstacle::{CONSENT_NEEDED, Obstacle, is_loss_accepted};
 pub use others::{Others, Source};
 pub use outdated::{OUTDATED, Renewal, SITUATION, renewal};
 pub use restart::{Findings, Owner, Restart, check_founding, decide, usual_lead};

@@ -15,7 +15,9 @@ use weft_objects::names::{self, Group};
 use weft_objects::resources::genesis::block_of;
 use weft_objects::restore::Record;
 use weft_plan::facts::Observation;
-use weft_plan::restore::{ChainEnd, Obstacle, Owner, Restart, check_founding, decide};
+use weft_plan::restore::{
+    ChainEnd, Obstacle, Owner, Restart, check_founding, decide, is_loss_accepted,
+};
 use weft_protos::backup::record::Kind;
 use weft_protos::backup::{self, Store};
 use weft_protos::common::Block;
@@ -57,6 +59,7 @@ pub(super) struct Chain {
     channel: String,
     /// Block 0, if the backup lacks the channel.
     genesis: Option<Block>,
+    is_loss_accepted: bool,
     survey: Survey,
 }
 
@@ -137,7 +140,7 @@ impl Later<'_> {
 
     /// `None` for a channel without a known genesis block.
     async fn chain(&self, name: &str, until: Option<u64>) -> Result<Option<Chain>, BackupError> {
-        let Restore { context, snapshot, network, .. } = self.restore;
+        let Restore { context, from, snapshot, network, .. } = self.restore;
         let organizations = self.restore.own_groups();
         let ordering = Group::Ordering(network.name.clone());
         let invitation = self.described(name).and_then(|it| it.sharing.invitation.as_ref());
@@ -180,7 +183,9 @@ impl Later<'_> {
             Some(height) => restoring.survey_again(start, height).await,
             None => restoring.survey(start, earlier).await,
         };
-        Ok(Some(Chain { channel: name.to_owned(), genesis, survey }))
+        let channel = survey.findings.end.bundle().channel_id();
+        let is_loss_accepted = is_loss_accepted(channel, &from.accept_loss_at);
+        Ok(Some(Chain { channel: name.to_owned(), genesis, is_loss_accepted, survey }))
     }
 }
 
@@ -191,8 +196,12 @@ impl Chain {
         let genesis = stream::iter(self.genesis.clone().map(Ok));
         let blocks = genesis.chain(self.survey.blocks());
         let blocks = blocks.map_ok(|block| backup::Record { kind: Some(Kind::Block(block)) });
-        let beside_others = matches!(restart, Restart::BesideOthers(_));
-        let store = Store { name: self.channel.clone(), beside_others, ..Store::default() };
+        let store = Store {
+            name: self.channel.clone(),
+            beside_others: matches!(restart, Restart::BesideOthers(_)),
+            is_loss_accepted: self.is_loss_accepted,
+            ..Store::default()
+        };
         let heading = match restart {
             Restart::Suspended => Kind::SuspendedStore(store),
             _ => Kind::Store(store),

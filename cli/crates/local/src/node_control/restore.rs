@@ -379,7 +379,7 @@ impl<'a> Restore<'a> {
         }
         for (ledger, _) in ledgers {
             let input = File::open(&path).map_err(FileError::at("read", &path))?;
-            ledger.resume(input, restart).await?;
+            ledger.resume(input, restart, &self.local.accept_loss_at).await?;
         }
         Ok(fs::remove_file(&path).map_err(FileError::at("delete", &path))?)
     }

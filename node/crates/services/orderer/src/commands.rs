@@ -5,7 +5,7 @@
 //! | `/peers` | PUT | a JSON list: `host:port` for the owner's peers, `MSPID@host:port` for others' |
 //! | `/suspend` | POST | |
 //! | `/blocks` | POST | the next block of a suspended channel |
-//! | `/resume` | POST | `{"besideOthers":false}` |
+//! | `/resume` | POST | `{"besideOthers":false,"isLossAccepted":false}` |
 //!
 //! Each answers 204, 400 with the reason, 404, or 503 while the channel is out of service.
 
@@ -20,7 +20,7 @@ use bytes::Bytes;
 use serde::Deserialize;
 use weft_config::PeerAddress;
 use weft_ordering::chain::Command;
-use weft_ordering::store::Restored;
+use weft_ordering::store::Resumption;
 use weft_protos::common::Status;
 use weft_protos::ext::decode;
 
@@ -71,16 +71,18 @@ async fn append(
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-struct Resumption {
+struct ResumeBody {
     beside_others: bool,
+    #[serde(default)]
+    is_loss_accepted: bool,
 }
 
 async fn resume(
     State(registrar): State<Arc<Registrar>>,
     Path(id): Path<String>,
-    Json(how): Json<Resumption>,
+    Json(ResumeBody { beside_others, is_loss_accepted }): Json<ResumeBody>,
 ) -> Response {
-    obey(&registrar, &id, Command::Resume(Restored::new(how.beside_others))).await
+    obey(&registrar, &id, Command::Resume(Resumption { beside_others, is_loss_accepted })).await
 }
 
 async fn obey(registrar: &Registrar, id: &str, command: Command) -> Response {

@@ -16,7 +16,6 @@ use weft_ledger::kv::KvError;
 use weft_msp::{CurrentIdentity, CurrentMsps};
 use weft_ops::channel_states::ChannelStates;
 use weft_ops::health::Health;
-use weft_protos::link::routing_server::RoutingServer;
 use weft_protos::orderer::atomic_broadcast_server::AtomicBroadcastServer;
 use weft_protos::orderer::cluster_node_service_server::ClusterNodeServiceServer;
 use weft_protos::orderer::cluster_server::ClusterServer;
@@ -312,7 +311,7 @@ fn routes(
     Routes::new(broadcast)
         .add_service(keyed)
         .add_service(signed)
-        .add_service(RoutingServer::new(RoutingService::new(registrar.clone())))
+        .add_service(RoutingService::server(registrar.clone()))
         .add_service(EchoService::server())
 }
 

@@ -142,6 +142,9 @@ fn describe(info: &ChannelInfo, genesis: Option<String>) -> Value {
     if let Some(doubt) = info.doubt {
         shown["doubt"] = doubt.reported().word().into();
     }
+    if let Some(number) = info.offered {
+        shown["offeredBlock"] = number.into();
+    }
     if let Some(peers) = &info.peers {
         shown["peers"] = peers.as_slice().into();
     }

@@ -64,6 +64,8 @@ pub struct ChannelInfo {
     pub trouble: Option<String>,
     /// Whether its ledger is in doubt.
     pub doubt: Option<Doubt>,
+    /// The number of an offered block that it lacks.
+    pub offered: Option<BlockNumber>,
     /// The peers that it compares its ledger with; `None` while the channel does not run.
     pub peers: Option<Vec<String>>,
     /// Why it has failed.
@@ -193,6 +195,7 @@ impl Registrar {
             equivocations: Vec::new(),
             trouble: None,
             doubt: None,
+            offered: None,
             peers: None,
             failure: None,
         })
@@ -376,6 +379,7 @@ impl Registrar {
             height,
             trouble: status.as_ref().and_then(|status| status.trouble.clone()),
             doubt: status.as_ref().and_then(|status| status.doubt),
+            offered: status.as_ref().and_then(|status| status.offered),
             peers: status.as_ref().map(|status| status.peers.to_vec()),
             equivocations: status.map(|status| status.equivocations).unwrap_or_default(),
             failure,

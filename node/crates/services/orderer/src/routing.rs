@@ -1,6 +1,6 @@
 //! Distance and load: this orderer measures its round trips to the other consenters, tells gateways how
 //! far it is from a channel's leader, and takes their wishes for the pace of blocks. It also
-//! tells members its part in their channels.
+//! tells members its part in their channels, and takes anybody's offer of a block that it lacks.
 
 use std::collections::HashSet;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
@@ -11,11 +11,13 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
+use weft_blocking::blocking;
 use weft_crypto::Digest;
 use weft_ops::report::to_message;
+use weft_ordering::chain::Command;
 use weft_ordering::consenters::Node;
-use weft_protos::link::routing_server::Routing;
-use weft_protos::link::{Load, Nothing, Route, Standings};
+use weft_protos::link::routing_server::{Routing, RoutingServer};
+use weft_protos::link::{Load, Nothing, Offer, Outset, Route, Standings};
 use weft_rpc::listen::PeerInfo;
 use weft_rpc::probe::{Prober, Target};
 
@@ -33,6 +35,9 @@ const MEMBERSHIP_LIFETIME: Duration = Duration::from_secs(60);
 /// The header that says whether this orderer leads. A route does not: with BFT every orderer takes
 /// envelopes. Consoles read it here, as whoever reaches the operations port can change the log level.
 const LEADS: &str = "weft-leads";
+
+/// The largest request: a header with the signatures of many consenters.
+const MAX_REQUEST_BYTES: usize = 256 << 10;
 
 /// A channel's name, the sequence of its config, and the hash of a client's TLS certificate.
 type Member = (String, u64, Digest);
@@ -60,11 +65,15 @@ impl RecentMembers {
 pub(crate) struct RoutingService {
     registrar: Arc<Registrar>,
     members: Mutex<RecentMembers>,
+    /// Strangers can make offers, so only one is verified at a time.
+    verifying: tokio::sync::Mutex<()>,
 }
 
 impl RoutingService {
-    pub(crate) fn new(registrar: Arc<Registrar>) -> Self {
-        Self { registrar, members: Mutex::new(RecentMembers::new()) }
+    pub(crate) fn server(registrar: Arc<Registrar>) -> RoutingServer<Self> {
+        let members = Mutex::new(RecentMembers::new());
+        let service = Self { registrar, members, verifying: tokio::sync::Mutex::default() };
+        RoutingServer::new(service).max_decoding_message_size(MAX_REQUEST_BYTES)
     }
 
     /// The channel of this name, if the client is one of its members.
@@ -113,6 +122,23 @@ impl Routing for RoutingService {
             Some((name.to_string(), to_message(report::standing(&channel, contacts))))
         });
         Ok(Response::new(Standings { channels: channels.collect() }))
+    }
+
+    async fn compare(&self, request: Request<Offer>) -> Result<Response<Outset>, Status> {
+        let Offer { channel, block } = request.into_inner();
+        let Some(channel) = self.registrar.find(&channel) else {
+            return Ok(Response::new(Outset::default()));
+        };
+        let (outset, bundle) = (channel.status().outset, channel.bundle());
+        if let Some(block) = block {
+            let turn = self.verifying.lock().await;
+            let header = blocking(|| outset.verify(&bundle, block)).await;
+            drop(turn);
+            if let Some(header) = header {
+                channel.command(Command::Offer(header)).await;
+            }
+        }
+        Ok(Response::new(Outset { hashes: outset.hashes().to_vec() }))
     }
 }
 

@@ -7,7 +7,8 @@
 //! big-endian), the proof against it; `flushed`, empty, written at a shutdown; `restored`, the height
 //! (u64, big-endian) at which all consenters began again from a copy; `resumed`, the same where other
 //! consenters kept their logs; `peers`, the peers to ask for later blocks, one in a line; `suspended`,
-//! empty, while the orderer waits for the blocks that an old copy lacks.
+//! while the orderer waits for the blocks that an old copy lacks, with the header of a block that it was
+//! offered; `given_up`, the height at which it last began again although a person had to accept a loss.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -21,7 +22,7 @@ use weft_engine::{LogWrite, NodeId, Persist};
 use weft_ledger::block_store::{BlockAppend, BlockStore, BlockStoreError, Tip};
 use weft_ledger::kv::column::{CONSENSUS_LOG, CONSENSUS_STATE};
 use weft_ledger::kv::{Batch, Direction, Durability, Entries, KeyRange, Kv, KvError, KvRead};
-use weft_protos::common::Block;
+use weft_protos::common::{Block, BlockHeader};
 use weft_protos::ext::{DecodeError, decode};
 use weft_types::BlockNumber;
 
@@ -34,6 +35,7 @@ const RESTORED: &[u8] = b"restored";
 const RESUMED: &[u8] = b"resumed";
 const PEERS: &[u8] = b"peers";
 const SUSPENDED: &[u8] = b"suspended";
+const GIVEN_UP: &[u8] = b"given_up";
 const FLUSHED: &[u8] = b"flushed";
 /// Records of the engine per read.
 const CHUNK: usize = 256;
@@ -77,12 +79,16 @@ pub enum Restored {
     BesideOthers,
 }
 
-impl Restored {
-    /// One of the two.
-    pub fn new(beside_others: bool) -> Self {
-        if beside_others { Self::BesideOthers } else { Self::Together }
-    }
+/// The decision to continue from a copy.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Resumption {
+    /// Whether other consenters have kept their logs.
+    pub beside_others: bool,
+    /// Whether a person has given up the blocks that may follow the copy.
+    pub is_loss_accepted: bool,
+}
 
+impl Restored {
     fn key(self) -> &'static [u8] {
         match self {
             Self::Together => RESTORED,
@@ -109,6 +115,9 @@ pub enum StoreError {
     /// The join block cannot be decoded.
     #[error("failed to read the join block: {0}")]
     JoinBlock(#[source] DecodeError),
+    /// The header of an offered block cannot be decoded.
+    #[error("failed to read the offered block: {0}")]
+    Offered(#[source] DecodeError),
     /// The proof against a consenter cannot be read.
     #[error("failed to read the proof against a consenter: {0}")]
     Equivocation(#[source] EvidenceError),
@@ -120,7 +129,7 @@ impl StoreError {
         match self {
             Self::Kv { source, .. } => source.can_retry(),
             Self::Blocks(source) => source.can_retry(),
-            Self::JoinBlock(_) | Self::Equivocation(_) => false,
+            Self::JoinBlock(_) | Self::Offered(_) | Self::Equivocation(_) => false,
         }
     }
 }
@@ -370,14 +379,37 @@ impl ChainStore {
         Ok(self.kv.get(CONSENSUS_STATE, SUSPENDED).map_err(kv("read the suspension"))?.is_some())
     }
 
-    /// Records that.
+    /// Records that, with the header of a block that was offered.
     ///
     /// # Errors
     /// [`StoreError::Kv`].
-    pub fn suspend(&self) -> Result<(), StoreError> {
+    pub fn suspend(&self, offered: Option<&BlockHeader>) -> Result<(), StoreError> {
         let mut batch = Batch::new();
-        batch.put(CONSENSUS_STATE, SUSPENDED, Bytes::new());
+        let offered = offered.map(BlockHeader::encode_to_vec).unwrap_or_default();
+        batch.put(CONSENSUS_STATE, SUSPENDED, offered);
         self.kv.write(batch, Durability::Synced).map_err(kv("write the suspension"))
+    }
+
+    /// That header, while the chain lacks the block.
+    ///
+    /// # Errors
+    /// [`StoreError`].
+    pub fn offered(&self) -> Result<Option<BlockHeader>, StoreError> {
+        let stored = self.kv.get(CONSENSUS_STATE, SUSPENDED).map_err(kv("read the suspension"))?;
+        let Some(stored) = stored.filter(|stored| !stored.is_empty()) else { return Ok(None) };
+        let header: BlockHeader = decode("header", stored).map_err(StoreError::Offered)?;
+        let own = self.block(header.number)?.and_then(|block| block.header);
+        Ok(Some(header).filter(|header| own.as_ref() != Some(header)))
+    }
+
+    /// The number of the first block that a person gave up at the last such restore.
+    ///
+    /// # Errors
+    /// [`StoreError::Kv`].
+    pub fn given_up(&self) -> Result<Option<BlockNumber>, StoreError> {
+        let stored =
+            self.kv.get(CONSENSUS_STATE, GIVEN_UP).map_err(kv("read the accepted loss"))?;
+        Ok(stored.and_then(|stored| stored.first_chunk().copied()).map(u64::from_be_bytes))
     }
 
     /// Records that the blocks are a copy from which this consenter begins again, and makes them
@@ -386,8 +418,12 @@ impl ChainStore {
     ///
     /// # Errors
     /// [`StoreError::Kv`].
-    pub fn set_restored(&self, restored: Restored) -> Result<(), StoreError> {
+    pub fn set_restored(&self, how: Resumption) -> Result<(), StoreError> {
+        let restored = if how.beside_others { Restored::BesideOthers } else { Restored::Together };
         let mut batch = Batch::new();
+        if how.is_loss_accepted {
+            batch.put(CONSENSUS_STATE, GIVEN_UP, self.height().to_be_bytes().to_vec());
+        }
         batch.delete_range(CONSENSUS_LOG, Bytes::new(), Bytes::from_static(&LAST_KEY));
         for key in [NODE, JOIN_BLOCK, SUSPENDED, RESTORED, RESUMED] {
             if key != restored.key() {

@@ -23,6 +23,8 @@ use weft_ordering::proposal;
 use weft_ordering::protocol::NodeIdentity;
 use weft_ordering::store::ChainStore;
 
+mod offers;
+
 /// One orderer of a channel, with its store.
 struct Single {
     core: Core,

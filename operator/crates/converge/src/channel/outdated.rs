@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use futures::{StreamExt as _, TryStreamExt as _};
-use weft_client::ClientError;
+use weft_client::{ClientError, Resumption};
 use weft_config::{Bundle, PeerAddress};
 use weft_crypto::Certificate;
 use weft_model::text::report;
@@ -15,7 +15,7 @@ use weft_plan::consenters::{Chain, Standing};
 use weft_plan::facts::Observation;
 use weft_plan::restore::{
     CONSENT_NEEDED, ChainEnd, OUTDATED, Obstacle, Owner, Renewal, Restart, SITUATION, Signs,
-    decide, renewal,
+    decide, is_loss_accepted, renewal,
 };
 use weft_protos::common::Status;
 use weft_types::ChannelId;
@@ -197,6 +197,8 @@ impl Ledgers<'_> {
             Err(Hindrance::Obstacle(
                 Obstacle::Led { are_lagging: false, .. } | Obstacle::Awaited { .. },
             )) => {}
+            // Only a suspended orderer stores an offer.
+            Err(Hindrance::Obstacle(Obstacle::Offered { .. })) => {}
             // An owner that has suspended its orderers waits for these, and its peers cannot catch up.
             Err(Hindrance::Obstacle(Obstacle::Unheard { is_awaited: true, .. })) => {}
             Err(hindrance) => return Err(hindrance),
@@ -217,9 +219,12 @@ impl Ledgers<'_> {
         }
         // The others leave first. An orderer that is still suspended means that work is left.
         self.leave(&others).await?;
-        let beside_others = restart != Restart::Together;
+        let how = Resumption {
+            beside_others: restart != Restart::Together,
+            is_loss_accepted: is_loss_accepted(self.id(), self.input.accept_loss_at),
+        };
         for (node, _) in &chosen {
-            self.command(node, Command::Resume { beside_others }).await?;
+            self.command(node, Command::Resume(how)).await?;
         }
         let chosen: Vec<&NodeRef> = chosen.into_iter().map(|(node, _)| *node).collect();
         let height = survey.findings.end.height();
@@ -273,6 +278,8 @@ impl Ledgers<'_> {
         if record.is_some_and(|record| record.shared) {
             signs.add("the channel has had another owner".to_owned());
         }
+        let seen = |(node, _): &Holder<'_>| self.seen.chain(&node.name, self.id().as_str());
+        holders.iter().filter_map(seen).for_each(|chain| signs.add_orderer(chain));
         let owner = Owner { orderers: &orderers, signs: &signs, accept_loss_at };
         match decide(&survey.findings, owner)? {
             // If they went on, nothing would have to begin again. A ledger here may be the longest.

@@ -9,6 +9,7 @@ use crate::consortium::exclusion::OUTDATED_KEYS;
 
 /// The reason of a wait that ends when other members answer, or when a person accepts their loss.
 pub const CONSENT_NEEDED: &str = "ConsentNeeded";
+const UNKNOWN: &str = "unknown.";
 
 /// Why restored orderers may not return yet.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -67,6 +68,17 @@ pub enum Obstacle {
         height: u64,
         /// Why the channel may have other members.
         sign: String,
+    },
+    /// A member that the config does not name has proved that it has other blocks.
+    #[error(
+        "a peer that the config of {channel} does not name has block {number}, which the orderers \
+         lack: its company was admitted after their ledgers were copied, and the channel would fork"
+    )]
+    Offered {
+        /// The channel.
+        channel: ChannelId,
+        /// The block's number.
+        number: u64,
     },
     /// The channel may have been founded after the backup, and may live on at other owners.
     #[error(
@@ -144,6 +156,7 @@ impl Obstacle {
             | Obstacle::Forked { .. }
             | Obstacle::FoundedLater { .. }
             | Obstacle::UnknownMembers { .. }
+            | Obstacle::Offered { .. }
             | Obstacle::Lagging { .. } => true,
             Obstacle::ForkedSurvivor { .. }
             | Obstacle::Gap { .. }
@@ -175,11 +188,13 @@ impl Obstacle {
                 "{self}; if that lasts, its operator or `weft up` must run, or it must stop the \
                  orderer and you accept the loss with {consent}"
             ),
-            Obstacle::UnknownMembers { channel, .. } => format!(
-                "{self}; use a backup from after the admission, or accept the loss at {} with \
+            Obstacle::UnknownMembers { channel, .. } | Obstacle::Offered { channel, .. } => {
+                format!(
+                    "{self}; use a backup from after the admission, or accept the loss at {} with \
                  {consent}",
-                unknown_members(channel)
-            ),
+                    unknown_members(channel)
+                )
+            }
             Obstacle::FoundedLater { channel, .. } => format!(
                 "{self}; use a later backup, or accept the loss at {} with {consent}",
                 unknown_members(channel)
@@ -196,7 +211,13 @@ impl Obstacle {
 /// The name under which a person accepts the loss at a channel's unknown members. It has the form of
 /// an MSP id, and covers no other channel.
 pub(super) fn unknown_members(channel: &ChannelId) -> String {
-    format!("unknown.{channel}")
+    format!("{UNKNOWN}{channel}")
+}
+
+/// Whether a person has given up any member's later blocks of this channel.
+pub fn is_loss_accepted(channel: &ChannelId, accept_loss_at: &[String]) -> bool {
+    let covers = |name: &String| name.strip_prefix(UNKNOWN).is_none_or(|it| it == channel.as_str());
+    accept_loss_at.iter().any(covers)
 }
 
 fn names(members: &BTreeMap<MspId, String>) -> String {

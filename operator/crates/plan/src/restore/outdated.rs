@@ -47,7 +47,8 @@ pub fn renewal(
         |why: String| Renewal::Wait(Waiting::new(OUTDATED, format!("{SITUATION}, and {why}")));
     if suspended.is_empty() && with(Doubt::Outdated).is_empty() && !are_stranded(bundle, &own) {
         let are_shorter = orderers.iter().filter_map(chain).all(|chain| chain.height < at_peers);
-        return match with(Doubt::Asking).first().filter(|_| are_shorter) {
+        let has_offer = own.iter().filter_map(|one| chain(one)).any(|it| it.offered.is_some());
+        return match with(Doubt::Asking).first().filter(|_| are_shorter || has_offer) {
             Some(name) => Renewal::Wait(Waiting::new(
                 "OrderersNotReady",
                 format!("{name} compares its ledger with the peers'"),

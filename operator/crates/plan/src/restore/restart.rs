@@ -241,9 +241,13 @@ impl Findings {
         if self.at_own_peers > height {
             return Err(Obstacle::Gap { channel, first: height, last: self.at_own_peers - 1 });
         }
-        if let Some(sign) = owner.signs.of_unknown_members(self.others())
-            && !owner.accept_loss_at.contains(&unknown_members(&channel))
-        {
+        if owner.accept_loss_at.contains(&unknown_members(&channel)) {
+            return Ok(());
+        }
+        if let Some(number) = owner.signs.lacking_offer(height) {
+            return Err(Obstacle::Offered { channel, number });
+        }
+        if let Some(sign) = owner.signs.of_unknown_members(self.others()) {
             return Err(Obstacle::UnknownMembers { channel, height, sign: sign.to_owned() });
         }
         Ok(())

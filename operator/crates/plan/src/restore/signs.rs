@@ -1,7 +1,7 @@
 //! Signs that a channel has members which a restored chain does not name.
 //!
-//! A config from before the first admission names no node to ask. Only manifests and records can show
-//! then that ordering from it would fork the channel.
+//! A config from before the first admission names no node to ask. Only manifests, records and a
+//! block that an orderer was offered can show then that ordering from it would fork the channel.
 
 use std::collections::BTreeMap;
 
@@ -13,6 +13,7 @@ use weft_model::sharing::Genesis;
 use weft_types::{ChannelId, MspId};
 
 use super::others::Others;
+use crate::facts::OrdererChannel;
 
 /// What is known of one channel's other owners, apart from its chain. The default is nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -20,6 +21,15 @@ pub struct Signs {
     named: Vec<Named>,
     /// The first sign that names no member.
     unnamed: Option<String>,
+    offers: Vec<Offer>,
+}
+
+/// A block that an orderer was offered.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Offer {
+    number: u64,
+    /// Whether the orderer has another block in its place.
+    is_contradicted: bool,
 }
 
 /// A member that runs elsewhere, according to a manifest.
@@ -86,7 +96,19 @@ impl Signs {
         self.unnamed.get_or_insert(sign);
     }
 
-    /// Whether there is any.
+    /// Adds the block that one of the owner's orderers was offered.
+    pub fn add_orderer(&mut self, chain: &OrdererChannel) {
+        let offer = |number| Offer { number, is_contradicted: number < chain.height };
+        self.offers.extend(chain.offered.map(offer));
+    }
+
+    /// The first offered block that a chain of this height, which continues the orderers', cannot have.
+    pub(super) fn lacking_offer(&self, height: u64) -> Option<u64> {
+        let lacking = self.offers.iter().filter(|it| it.is_contradicted || it.number >= height);
+        lacking.map(|offer| offer.number).min()
+    }
+
+    /// Whether a manifest or a record has any.
     pub fn exist(&self) -> bool {
         self.unnamed.is_some() || !self.named.is_empty()
     }

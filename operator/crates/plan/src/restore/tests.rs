@@ -12,7 +12,7 @@ use weft_types::block::metadata;
 use weft_types::{ChannelId, MspId, Signer};
 
 use super::*;
-use crate::facts::Doubt;
+use crate::facts::{Doubt, OrdererChannel};
 
 const CHANNEL: &str = "supply";
 const MANIFEST: &str = "
@@ -394,4 +394,26 @@ fn the_first_admission_needs_a_sign_that_outlives_the_state() {
     check(&with_channel(&format!("genesisHash: {hash}"))).unwrap();
     check(&with_channel("standingConsent: Consenters")).unwrap();
     check(&MANIFEST.replace("[org1]", "[org1, later]")).unwrap();
+}
+
+#[test]
+fn an_offered_block_that_no_known_node_gives_needs_consent() {
+    let offered = |number, height| {
+        let mut scene = Scene::bft(1, 3).doubting(Doubt::Suspended);
+        let chain = OrdererChannel { height, offered: Some(number), ..OrdererChannel::default() };
+        scene.signs.add_orderer(&chain);
+        scene
+    };
+    let channel = ChannelId::new(CHANNEL).unwrap();
+    let obstacle = |number| Err(Obstacle::Offered { channel: channel.clone(), number });
+    assert_eq!(offered(8, 8).decide(), Ok(Restart::Together));
+    assert_eq!(offered(10, 10).decide(), obstacle(10));
+    assert_eq!(offered(8, 9).decide(), obstacle(8));
+    assert_eq!(offered(8, 9).accepting("Org1MSP").decide(), obstacle(8));
+    let unknown = format!("unknown.{CHANNEL}");
+    assert_eq!(offered(8, 9).accepting(&unknown).decide(), Ok(Restart::Together));
+
+    assert!(is_loss_accepted(&channel, &[unknown]));
+    assert!(is_loss_accepted(&channel, &["Org1MSP".to_owned()]));
+    assert!(!is_loss_accepted(&channel, &["unknown.another".to_owned()]));
 }

@@ -10,7 +10,7 @@ use prost::Message as _;
 use tokio::process::Command;
 use weft_files::durable::sync_directory;
 use weft_model::text::report;
-use weft_plan::restore::{ChainEnd, Restart};
+use weft_plan::restore::{ChainEnd, Restart, is_loss_accepted};
 use weft_protos::common::Block;
 use weft_types::{ChannelId, Timestamp};
 
@@ -67,13 +67,21 @@ impl Ledger<'_> {
     }
 
     /// Appends those blocks of a file that it lacks. The orderer then votes as `restart` says.
-    pub(super) async fn resume(self, blocks: File, restart: &Restart) -> Result<(), LocalError> {
-        let words: &[&str] = match restart {
-            Restart::Together => &["resume"],
-            Restart::BesideOthers(_) => &["resume", "--beside-others"],
-            Restart::Suspended | Restart::WithoutLedger => &["suspend"],
+    pub(super) async fn resume(
+        self,
+        blocks: File,
+        restart: &Restart,
+        accept_loss_at: &[String],
+    ) -> Result<(), LocalError> {
+        let mut words = match restart {
+            Restart::Together => vec!["resume"],
+            Restart::BesideOthers(_) => vec!["resume", "--beside-others"],
+            Restart::Suspended | Restart::WithoutLedger => {
+                return self.run(&["suspend"], blocks.into(), Stdio::null()).await.map(drop);
+            }
         };
-        self.run(words, blocks.into(), Stdio::null()).await.map(drop)
+        words.extend(is_loss_accepted(self.channel, accept_loss_at).then_some("--accept-loss"));
+        self.run(&words, blocks.into(), Stdio::null()).await.map(drop)
     }
 
     /// Takes the ledger from the orderer without deleting it. Returns where it is now.

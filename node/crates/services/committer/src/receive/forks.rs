@@ -22,6 +22,7 @@ use weft_config::fork::{Divergence, Link};
 use weft_types::BlockNumber;
 use weft_types::seek::{Position, Seek};
 
+use super::offer;
 use super::source::{BlockSource, ServerEndpoint, SourceError};
 use crate::channel::{Channel, Fork};
 use crate::metrics::{CommitMetrics, field};
@@ -76,7 +77,10 @@ impl ForkWatch {
             match self.compare_one(address, turn).await {
                 Compared::Proven(_) | Compared::Claimed(_) => self.compare_all().await,
                 Compared::Same(number) if number + 1 < height => doubts.notify_one(),
-                Compared::Forbidden => doubts.notify_one(),
+                Compared::Forbidden => {
+                    doubts.notify_one();
+                    offer::to_all(&self.channel, &*self.source).await;
+                }
                 Compared::Same(_) | Compared::Unknown => {}
             }
         }

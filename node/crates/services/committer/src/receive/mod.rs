@@ -32,6 +32,7 @@
 
 mod endpoints;
 mod forks;
+mod offer;
 mod orderers;
 mod receiver;
 mod relation;

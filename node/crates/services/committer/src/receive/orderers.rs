@@ -17,8 +17,8 @@ use weft_config::Bundle;
 use weft_msp::CurrentIdentity;
 use weft_protos::codec::BoundedCodec;
 use weft_protos::common::{Block, Envelope, Status};
-use weft_protos::link::Nothing;
 use weft_protos::link::routing_client::RoutingClient;
+use weft_protos::link::{Nothing, Offer};
 use weft_protos::orderer::{DeliverResponse, deliver_response};
 use weft_rpc::clock;
 use weft_rpc::connect::{Connector, Endpoint, Inflow};
@@ -117,6 +117,20 @@ impl BlockSource for Orderers {
         let standings = RoutingClient::new(transport).survey(Nothing {}).await;
         standings
             .is_ok_and(|standings| !standings.get_ref().channels.contains_key(channel.as_str()))
+    }
+
+    async fn compare(
+        &self,
+        channel: &ChannelId,
+        orderer: &ServerEndpoint,
+        block: Option<Block>,
+    ) -> Vec<Bytes> {
+        let Ok(transport) = self.connector.connect(&self.endpoint(orderer)).await else {
+            return Vec::new();
+        };
+        let offer = Offer { channel: channel.to_string(), block };
+        let outset = RoutingClient::new(transport).compare(offer).await;
+        outset.map(|outset| outset.into_inner().hashes).unwrap_or_default()
     }
 
     async fn open(

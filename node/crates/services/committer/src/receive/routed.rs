@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use bytes::Bytes;
 use futures::stream::{self, BoxStream, StreamExt as _, TryStreamExt as _};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use weft_config::{Bundle, block as config_block};
 use weft_msp::ValidAt;
+use weft_protos::common::Block;
 use weft_types::seek::{Position, Seek};
 use weft_types::{ChannelId, block};
 
@@ -149,6 +151,15 @@ impl BlockSource for Routed {
 
     async fn disowns(&self, channel: &ChannelId, orderer: &ServerEndpoint) -> bool {
         self.orderers.disowns(channel, orderer).await
+    }
+
+    async fn compare(
+        &self,
+        channel: &ChannelId,
+        orderer: &ServerEndpoint,
+        block: Option<Block>,
+    ) -> Vec<Bytes> {
+        self.orderers.compare(channel, orderer, block).await
     }
 
     async fn open(

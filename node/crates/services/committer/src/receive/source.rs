@@ -4,6 +4,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use async_trait::async_trait;
+use bytes::Bytes;
 use futures::stream::{BoxStream, Stream};
 use tokio::sync::watch;
 use weft_config::Bundle;
@@ -67,6 +68,17 @@ pub trait BlockSource: Send + Sync + 'static {
     /// show that: in maintenance mode every peer's is refused.
     async fn disowns(&self, _channel: &ChannelId, _orderer: &ServerEndpoint) -> bool {
         false
+    }
+
+    /// Offers an orderer a block, if there is one. Returns the hashes of the blocks that an offered one
+    /// may follow; none if the orderer takes no offers.
+    async fn compare(
+        &self,
+        _channel: &ChannelId,
+        _orderer: &ServerEndpoint,
+        _block: Option<Block>,
+    ) -> Vec<Bytes> {
+        Vec::new()
     }
 
     /// Opens a stream of a channel's blocks from one endpoint. There may be no answer until there is a

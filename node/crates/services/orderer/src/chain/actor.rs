@@ -338,7 +338,7 @@ impl Actor {
             | Effect::Convict(_)
             | Effect::DeleteLog
             | Effect::Peers(_)
-            | Effect::Suspend
+            | Effect::Suspend(_)
             | Effect::Resume(_)
             | Effect::JoinBlock(_) => {}
         }

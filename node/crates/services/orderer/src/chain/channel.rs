@@ -163,7 +163,7 @@ impl Channel {
         self.queue.report(pause_ms);
     }
 
-    /// Has the administrator's command carried out.
+    /// Has a command carried out.
     pub(crate) async fn command(&self, command: Command) -> Outcome {
         self.queue.command(command).await
     }

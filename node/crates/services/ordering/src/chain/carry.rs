@@ -45,8 +45,8 @@ pub fn out(
         Effect::JoinBlock(None) => store.clear_join_block(),
         Effect::Convict(found) => store.add_equivocation(&found),
         Effect::Peers(peers) => store.set_peers(&peers),
-        Effect::Suspend => store.suspend(),
-        Effect::Resume(restored) => store.set_restored(restored),
+        Effect::Suspend(offered) => store.suspend(offered.as_ref()),
+        Effect::Resume(how) => store.set_restored(how),
         other => return Ok(Some(other)),
     };
     stored.map_err(ChainError::Store).map(|()| None)

@@ -34,10 +34,19 @@ impl Core {
                 Some("the channel is not suspended".to_owned())
             }
             Command::Append(block) => self.append_later(block)?,
-            Command::Resume(restored) => {
+            Command::Offer(header) => {
+                self.take_offer(header);
+                None
+            }
+            Command::Resume(how) if self.offered.is_some() && !how.is_loss_accepted => {
+                Some("a peer has offered a block that the ledger lacks".to_owned())
+            }
+            Command::Resume(how) => {
                 warn!(channel = %self.channel, height = self.tip.height, "resumes without its log");
-                self.effects.push(Effect::Resume(restored));
+                self.effects.push(Effect::Resume(how));
                 self.is_suspended = false;
+                self.offered = None;
+                self.outset.move_to(&self.tip, how.is_loss_accepted);
                 self.reconsider = true;
                 let own = self.inquiry.peers.iter().filter(|peer| is_own_peer(peer)).cloned();
                 self.inquiry = Inquiry::begin(own.collect(), self.now.at);
@@ -54,7 +63,7 @@ impl Core {
 
     pub(super) fn suspend(&mut self) {
         warn!(channel = %self.channel, "suspends consensus");
-        self.effects.push(Effect::Suspend);
+        self.effects.push(Effect::Suspend(self.offered.clone()));
         self.is_suspended = true;
         self.starting = None;
         self.end_engine();
@@ -67,7 +76,11 @@ impl Core {
         let mut pull =
             Pull::new(self.channel.clone(), String::new(), self.chain_end(), None, trusted);
         match pull.take(block) {
-            Ok(pulled) => self.copy(pulled).map(|()| None),
+            Ok(pulled) => {
+                self.copy(pulled)?;
+                self.outset.move_to(&self.tip, false);
+                Ok(None)
+            }
             Err(refusal) => Ok(Some(weft_base::report(&refusal))),
         }
     }

@@ -13,12 +13,16 @@
 //! While a quorum runs, another owner's peer gets to show one block: in a busy channel it could otherwise
 //! always be a moment early, and keep this orderer in doubt. With BFT it then gets to show none, because a
 //! Byzantine leader can have a block that it withholds from all others.
+//!
+//! A peer that the config does not name can [offer](super::outset) a block. An orderer that has written
+//! another block in its place suspends itself. With BFT an offer of the next block stops nothing, for the
+//! same reason, until the orderer would write another.
 
 use tracing::warn;
 use weft_config::block::verify_signatures;
 use weft_engine::Millis;
 use weft_msp::ValidAt;
-use weft_protos::common::Block;
+use weft_protos::common::{Block, BlockHeader};
 
 use super::inquiry::{HOLD, Inquiry};
 use super::io::{Effect, PeerAnswer, PeerAnswers};
@@ -53,15 +57,33 @@ impl Core {
 
     /// Suspends this orderer if a peer has shown another block in the place of this one.
     pub(super) fn refuses(&mut self, block: &Block) -> bool {
-        let shown = self.inquiry.later.as_ref().map(|(header, _)| header);
-        let differs = shown
-            .zip(block.header.as_ref())
-            .is_some_and(|(shown, own)| shown.number == own.number && shown != own);
+        let mut shown = self.inquiry.later.iter().map(|(header, _)| header).chain(&self.offered);
+        let differs = (block.header.as_ref())
+            .is_some_and(|own| shown.any(|shown| shown.number == own.number && shown != own));
         if differs {
             warn!(channel = %self.channel, "a peer has another block than this orderer would write");
             self.suspend();
         }
         differs
+    }
+
+    /// The chain may have grown since the block was verified.
+    pub(super) fn take_offer(&mut self, header: BlockHeader) {
+        let is_open = self.offered.is_none() && self.join_block.is_none();
+        if !is_open || !self.outset.lacks(self.published.suite(), &header) {
+            return;
+        }
+        warn!(channel = %self.channel, block = header.number, "a peer has offered a block");
+        self.offered = Some(header.clone());
+        if self.is_suspended || header.number < self.tip.height {
+            self.suspend();
+        } else if !self.is_byzantine() {
+            self.inquiry.later.get_or_insert((header, self.now.at));
+        }
+    }
+
+    fn is_byzantine(&self) -> bool {
+        self.published.orderer().is_some_and(|it| it.consensus.bft().is_some())
     }
 
     /// From when on its log counts as useless: it follows a leader, and never gets the block that a peer
@@ -109,7 +131,7 @@ impl Core {
     pub(super) fn peers_answered(&mut self, found: PeerAnswers) {
         let PeerAnswers { number, answers, quorum_height } = found;
         let has_grown = number < self.tip.height;
-        let is_byzantine = self.published.orderer().is_some_and(|it| it.consensus.bft().is_some());
+        let is_byzantine = self.is_byzantine();
         // A quorum with more blocks may be one that has gone on without this orderer.
         self.inquiry.hold.take_if(|_| quorum_height.is_some_and(|at| at <= self.tip.height));
         let is_awaited = |(peer, answer): &(String, PeerAnswer)| {

@@ -9,7 +9,7 @@ use weft_crypto::Suite;
 use weft_engine::partition::{Reply, Request};
 use weft_engine::{ConsenterSignature, Lane, LogWrite, Millis, NodeId, Persist, Puzzle, Statement};
 use weft_ledger::kv::Durability;
-use weft_protos::common::Block;
+use weft_protos::common::{Block, BlockHeader};
 use weft_types::{BlockNumber, Timestamp};
 
 use crate::assembler::AssembledBlock;
@@ -17,7 +17,7 @@ use crate::consenters::ClusterView;
 use crate::outcome::{Loss, Outcome};
 use crate::protocol::NodeIdentity;
 use crate::pull::{Ahead, ChainEnd, Fork, Pulled};
-use crate::store::{LogOwner, Restored};
+use crate::store::{LogOwner, Restored, Resumption};
 
 /// Identifies a request, so that its answer can be matched.
 pub type Ticket = u64;
@@ -73,7 +73,7 @@ pub enum Answer {
     Unknown,
 }
 
-/// A command of this orderer's administrator.
+/// A command. All but an offer are those of this orderer's administrator.
 pub enum Command {
     /// These are the [peers](weft_config::PeerAddress) to compare the ledger with.
     Peers(Vec<String>),
@@ -82,7 +82,9 @@ pub enum Command {
     /// Add the next block to a suspended channel.
     Append(Block),
     /// Discard the log of a suspended channel, and begin again.
-    Resume(Restored),
+    Resume(Resumption),
+    /// Somebody has offered this block, and it is [verified](super::Outset::verify).
+    Offer(BlockHeader),
 }
 
 /// The result of [`Effect::AskPeers`].
@@ -178,10 +180,10 @@ pub enum Effect {
     JoinBlock(Option<Block>),
     /// Store those peers.
     Peers(Vec<String>),
-    /// Store that the channel is suspended.
-    Suspend,
+    /// Store that the channel is suspended, with the header of an offered block that it lacks.
+    Suspend(Option<BlockHeader>),
     /// End the suspension, and delete the engine's log in the same write.
-    Resume(Restored),
+    Resume(Resumption),
     /// Ask these peers for the header of a block.
     AskPeers { peers: Vec<String>, number: BlockNumber },
     /// Store the proof that a consenter lied.
@@ -254,7 +256,7 @@ impl Effect {
             | Self::JoinBlock(_)
             | Self::Convict(_)
             | Self::Peers(_)
-            | Self::Suspend
+            | Self::Suspend(_)
             | Self::Resume(_) => true,
             _ => false,
         }

@@ -25,7 +25,7 @@
 //! | `stored` | the stored state of a channel |
 //! | `state` | the core's state: [`Core`] |
 //! | `role` | this node's role: consenter with an engine, or follower; its removal |
-//! | `inquiry`, `doubt`, `commands` | a ledger that is an old copy: finding that out, and continuing it |
+//! | `inquiry`, `outset`, `doubt`, `commands` | a ledger that is an old copy: finding that out, and continuing it |
 //! | `order` | envelopes: into batches, to the engine, or to the leader |
 //! | `apply` | the engine's actions, and blocks of other orderers |
 //! | `sign`, `cores`, `hashed` | proposed blocks: writing, examining and signing them |
@@ -50,6 +50,7 @@ mod hold;
 mod inquiry;
 mod io;
 mod order;
+mod outset;
 mod pace;
 mod pool;
 mod role;
@@ -64,6 +65,7 @@ pub use error::ChainError;
 pub use io::{
     Answer, Command, Effect, Input, Loaded, Now, PeerAnswer, PeerAnswers, Submit, Ticket,
 };
+pub use outset::Outset;
 pub use state::{Core, View};
 pub use status::{ChannelStatus, Doubt};
 pub use stored::Stored;

@@ -11,7 +11,7 @@ use weft_engine::{
     Severity, Spec,
 };
 use weft_ledger::block_store::Tip;
-use weft_protos::common::Block;
+use weft_protos::common::{Block, BlockHeader};
 use weft_settings::OrdererSettings;
 use weft_types::{BlockNumber, ChannelId};
 
@@ -22,6 +22,7 @@ use super::error::ChainError;
 use super::hashed::Hashed;
 use super::inquiry::Inquiry;
 use super::io::{Effect, Input, Now, Ticket};
+use super::outset::Outset;
 use super::pool::Pool;
 use super::status::{ChannelStatus, Doubt};
 use super::stored::Stored;
@@ -121,6 +122,9 @@ pub struct Core {
     pub(super) starting: Option<Starting>,
     pub(super) eviction: EvictionCheck,
     pub(super) inquiry: Inquiry,
+    pub(super) outset: Outset,
+    /// The header of an offered block, while the chain lacks it.
+    pub(super) offered: Option<BlockHeader>,
     /// The keys with which the engine started, while the config has others for this consenter.
     pub(super) unlisted_keys: Option<NodeIdentity>,
     pub(super) is_suspended: bool,
@@ -186,6 +190,8 @@ impl Core {
             eviction: EvictionCheck { pending: false, next: now.at, heard: now.at, returns: false },
             unlisted_keys: None,
             inquiry: Inquiry::begin(stored.peers.into(), now.at),
+            outset: stored.outset,
+            offered: stored.offered,
             is_suspended: stored.is_suspended,
             later: None,
             linked: None,
@@ -431,6 +437,8 @@ impl Core {
             has_unlisted_keys: engine.is_some() && self.unlisted_keys.is_some(),
             doubt,
             peers: Arc::clone(&self.inquiry.peers),
+            outset: self.outset.clone(),
+            offered: self.offered.as_ref().map(|header| header.number),
             failure: None,
         };
         let lost = engine.as_ref().and_then(|engine| engine.leaderless_since);

@@ -7,6 +7,7 @@ use weft_config::evidence::Equivocation;
 use weft_engine::NodeId;
 use weft_types::BlockNumber;
 
+use super::outset::Outset;
 use crate::consenters::Relation;
 
 /// Why an orderer orders nothing while its ledger may be an old copy.
@@ -65,6 +66,10 @@ pub struct ChannelStatus {
     pub doubt: Option<Doubt>,
     /// The peers that it compares its ledger with.
     pub peers: Arc<[String]>,
+    /// The blocks that an offered one may follow.
+    pub outset: Outset,
+    /// The number of an offered block that it lacks.
+    pub offered: Option<BlockNumber>,
     /// Why the channel stopped, and what can help.
     pub failure: Option<(String, Cure)>,
 }
@@ -88,6 +93,8 @@ impl ChannelStatus {
             has_unlisted_keys: false,
             doubt: None,
             peers: Arc::default(),
+            outset: Outset::default(),
+            offered: None,
             failure,
         }
     }

@@ -5,10 +5,11 @@ use weft_config::Bundle;
 use weft_config::block as config_block;
 use weft_config::evidence::Equivocation;
 use weft_ledger::block_store::Tip;
-use weft_protos::common::Block;
+use weft_protos::common::{Block, BlockHeader};
 use weft_types::block::metadata::{self, MetadataError};
 
 use super::error::ChainError;
+use super::outset::Outset;
 use crate::consenters;
 use crate::store::ChainStore;
 
@@ -29,6 +30,9 @@ pub struct Stored {
     /// The peers to compare the ledger with.
     pub(super) peers: Vec<String>,
     pub(super) is_suspended: bool,
+    /// The header of an offered block that a suspended chain lacks.
+    pub(super) offered: Option<BlockHeader>,
+    pub(super) outset: Outset,
 }
 
 /// The consenter metadata of a block.
@@ -61,6 +65,11 @@ impl Stored {
         let tip = store.tip();
         let peers = store.peers().map_err(ChainError::Store)?;
         let is_suspended = store.is_suspended().map_err(ChainError::Store)?;
+        let offered = store.offered().map_err(ChainError::Store)?;
+        let outset = match join_block {
+            Some(_) => Outset::default(),
+            None => Outset::at(&tip, store.given_up().map_err(ChainError::Store)?),
+        };
         let stored = Self {
             bundle,
             join_block,
@@ -71,6 +80,8 @@ impl Stored {
             equivocations,
             peers,
             is_suspended,
+            offered,
+            outset,
         };
         // On the way to its join block a chain may pass a type that no orderer runs any more.
         let is_current = stored.tip.height > 0 && stored.joined.is_none();

@@ -493,7 +493,7 @@ impl World {
             | Effect::Convict(_)
             | Effect::DeleteLog
             | Effect::Peers(_)
-            | Effect::Suspend
+            | Effect::Suspend(_)
             | Effect::Resume(_)
             | Effect::JoinBlock(_) => {}
         }
