@@ -51,7 +51,8 @@ enum Action {
         /// The number of the first.
         from: u64,
     },
-    /// Append those blocks of the input that the chain lacks, and discard the consensus log.
+    /// Append those blocks of the input that the chain lacks, and discard the consensus log. A chain that
+    /// still lacks an offered block stays suspended, unless the loss is accepted.
     Resume {
         /// Other consenters keep their logs.
         #[arg(long)]
@@ -86,11 +87,14 @@ fn act(args: &ChainArgs) -> anyhow::Result<()> {
         }
         Action::Resume { beside_others, is_loss_accepted } => {
             append_input(&store)?;
-            store.set_restored(Resumption { beside_others, is_loss_accepted })?;
+            match store.offered()?.filter(|_| !is_loss_accepted) {
+                Some(offered) => store.suspend(Some(&offered))?,
+                None => store.set_restored(Resumption { beside_others, is_loss_accepted })?,
+            }
         }
         Action::Suspend => {
             append_input(&store)?;
-            store.suspend(None)?;
+            store.suspend(store.offered()?.as_ref())?;
         }
     }
     Ok(output.flush()?)

@@ -74,6 +74,9 @@ pub struct Record {
     /// The channels whose orderers got the ledger suspended, and have not begun again yet.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub suspended: BTreeSet<String>,
+    /// The channels whose later blocks a person has given up.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub given_up: BTreeSet<String>,
     /// The heights of the channels that other owners continue. No orderer here begins them again.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub ordered_elsewhere: BTreeMap<String, u64>,

@@ -216,6 +216,11 @@ impl Observation {
 }
 
 impl OrdererChannel {
+    /// The number of an offered block in whose place it has another.
+    pub fn contradicted(&self) -> Option<u64> {
+        self.offered.filter(|number| *number < self.height)
+    }
+
     /// How many blocks a node may lack and still count as up to date: the ledger grows while nodes
     /// are asked.
     pub const LAG: u64 = 16;

@@ -16,10 +16,10 @@ mod tests;
 use std::collections::BTreeSet;
 
 pub use chain::ChainEnd;
-pub use obstacle::{CONSENT_NEEDED, Obstacle, is_loss_accepted};
+pub use obstacle::{CONSENT_NEEDED, Obstacle};
 pub use others::{Others, Source};
 pub use outdated::{OUTDATED, Renewal, SITUATION, renewal};
-pub use restart::{Findings, Owner, Restart, check_founding, decide, usual_lead};
+pub use restart::{Findings, Owner, Restart, check_founding, check_leaving, decide, usual_lead};
 use serde_json::{Value, json};
 pub use signs::{Signs, Unshared, check_first_admission};
 

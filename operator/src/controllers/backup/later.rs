@@ -15,9 +15,7 @@ use weft_objects::names::{self, Group};
 use weft_objects::resources::genesis::block_of;
 use weft_objects::restore::Record;
 use weft_plan::facts::Observation;
-use weft_plan::restore::{
-    ChainEnd, Obstacle, Owner, Restart, check_founding, decide, is_loss_accepted,
-};
+use weft_plan::restore::{ChainEnd, Obstacle, Owner, Restart, check_founding, decide};
 use weft_protos::backup::record::Kind;
 use weft_protos::backup::{self, Store};
 use weft_protos::common::Block;
@@ -59,7 +57,6 @@ pub(super) struct Chain {
     channel: String,
     /// Block 0, if the backup lacks the channel.
     genesis: Option<Block>,
-    is_loss_accepted: bool,
     survey: Survey,
 }
 
@@ -78,7 +75,7 @@ impl Later<'_> {
         let mut names: BTreeSet<String> = self.index.contents.heights.keys().cloned().collect();
         names.extend(network.channels.iter().map(|channel| channel.id.to_string()));
         let evidence = Evidence::gather(self.restore, self.backup, &self.index.contents).await;
-        let mut chains = Vec::new();
+        let (mut chains, mut given_up) = (Vec::new(), BTreeSet::new());
         for name in names {
             let signs = evidence.signs(&name);
             let Some(chain) = self.chain(&name, None).await? else {
@@ -100,12 +97,16 @@ impl Later<'_> {
                 Err(obstacle) => return Err(chain.error(&obstacle, refusal)),
             };
             let end = chain.survey.findings.end;
+            let is_loss_accepted = owner.accepts_loss(end.bundle());
+            given_up.extend(is_loss_accepted.then(|| name.clone()));
             // The orderers join a channel that never had a second block as a new one.
-            if chain.genesis.is_none() || end.height() > 1 || restart == Restart::Suspended {
+            let is_new = chain.genesis.is_some() && end.height() <= 1 && !is_loss_accepted;
+            if !is_new || restart == Restart::Suspended {
                 chains.push((name, end, restart));
             }
         }
         record.note_chains(chains);
+        record.given_up = given_up;
         Ok(())
     }
 
@@ -140,7 +141,7 @@ impl Later<'_> {
 
     /// `None` for a channel without a known genesis block.
     async fn chain(&self, name: &str, until: Option<u64>) -> Result<Option<Chain>, BackupError> {
-        let Restore { context, from, snapshot, network, .. } = self.restore;
+        let Restore { context, snapshot, network, .. } = self.restore;
         let organizations = self.restore.own_groups();
         let ordering = Group::Ordering(network.name.clone());
         let invitation = self.described(name).and_then(|it| it.sharing.invitation.as_ref());
@@ -183,9 +184,7 @@ impl Later<'_> {
             Some(height) => restoring.survey_again(start, height).await,
             None => restoring.survey(start, earlier).await,
         };
-        let channel = survey.findings.end.bundle().channel_id();
-        let is_loss_accepted = is_loss_accepted(channel, &from.accept_loss_at);
-        Ok(Some(Chain { channel: name.to_owned(), genesis, is_loss_accepted, survey }))
+        Ok(Some(Chain { channel: name.to_owned(), genesis, survey }))
     }
 }
 
@@ -199,7 +198,7 @@ impl Chain {
         let store = Store {
             name: self.channel.clone(),
             beside_others: matches!(restart, Restart::BesideOthers(_)),
-            is_loss_accepted: self.is_loss_accepted,
+            is_loss_accepted: record.given_up.contains(&self.channel),
             ..Store::default()
         };
         let heading = match restart {

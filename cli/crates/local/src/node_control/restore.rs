@@ -377,9 +377,13 @@ impl<'a> Restore<'a> {
             let encoded = block.encode_length_delimited_to_vec();
             file.write_all(&encoded).map_err(FileError::at("write", &path))?;
         }
+        let signs = &self.signs_of_others(source.channel)?;
+        let accept_loss_at = &self.local.accept_loss_at;
+        let owner = Owner { orderers: &BTreeMap::new(), signs, accept_loss_at };
+        let is_loss_accepted = owner.accepts_loss(survey.findings.end.bundle());
         for (ledger, _) in ledgers {
             let input = File::open(&path).map_err(FileError::at("read", &path))?;
-            ledger.resume(input, restart, &self.local.accept_loss_at).await?;
+            ledger.resume(input, restart, is_loss_accepted).await?;
         }
         Ok(fs::remove_file(&path).map_err(FileError::at("delete", &path))?)
     }

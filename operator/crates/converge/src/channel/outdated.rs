@@ -15,7 +15,7 @@ use weft_plan::consenters::{Chain, Standing};
 use weft_plan::facts::Observation;
 use weft_plan::restore::{
     CONSENT_NEEDED, ChainEnd, OUTDATED, Obstacle, Owner, Renewal, Restart, SITUATION, Signs,
-    decide, is_loss_accepted, renewal,
+    check_leaving, decide, renewal,
 };
 use weft_protos::common::Status;
 use weft_types::ChannelId;
@@ -163,6 +163,9 @@ impl Ledgers<'_> {
         let staying =
             Vec::from_iter(self.input.orderers.iter().chain(self.elsewhere).filter(goes_on));
         for node in orderers {
+            if let Some(chain) = self.seen.chain(&node.name, self.id().as_str()) {
+                check_leaving(self.id(), chain, self.input.accept_loss_at)?;
+            }
             let own = header(self.access, node, self.id(), Position::Newest).await?.header;
             let at = Position::Block(own.as_ref().map_or(0, |header| header.number));
             let asked = staying.iter().map(|other| header(self.access, other, self.id(), at));
@@ -207,7 +210,7 @@ impl Ledgers<'_> {
             self.command(node, Command::Suspend).await?;
         }
         let holders = self.holders(orderers).await?;
-        let (survey, restart) = self.survey(&holders).await?;
+        let (survey, restart, is_loss_accepted) = self.survey(&holders).await?;
         let (chosen, others): (Vec<&Holder<'_>>, Vec<&Holder<'_>>) =
             holders.iter().partition(|(node, _)| restart.includes(&node.name));
         let others: Vec<&NodeRef> = others.into_iter().map(|(node, _)| *node).collect();
@@ -219,10 +222,7 @@ impl Ledgers<'_> {
         }
         // The others leave first. An orderer that is still suspended means that work is left.
         self.leave(&others).await?;
-        let how = Resumption {
-            beside_others: restart != Restart::Together,
-            is_loss_accepted: is_loss_accepted(self.id(), self.input.accept_loss_at),
-        };
+        let how = Resumption { beside_others: restart != Restart::Together, is_loss_accepted };
         for (node, _) in &chosen {
             self.command(node, Command::Resume(how)).await?;
         }
@@ -252,8 +252,9 @@ impl Ledgers<'_> {
         Ok(holders)
     }
 
-    /// Asks all nodes for the blocks after the longest of these chains, and decides how they return.
-    async fn survey(&self, holders: &[Holder<'_>]) -> Result<(Survey, Restart), Hindrance> {
+    /// Asks all nodes for the blocks after the longest of these chains, and decides how they return,
+    /// and whether with an accepted loss.
+    async fn survey(&self, holders: &[Holder<'_>]) -> Result<(Survey, Restart, bool), Hindrance> {
         let ChannelInput { desired, ordering, signers, peers, record, accept_loss_at, .. } =
             self.input;
         let (longest, end) = &holders[0];
@@ -281,10 +282,11 @@ impl Ledgers<'_> {
         let seen = |(node, _): &Holder<'_>| self.seen.chain(&node.name, self.id().as_str());
         holders.iter().filter_map(seen).for_each(|chain| signs.add_orderer(chain));
         let owner = Owner { orderers: &orderers, signs: &signs, accept_loss_at };
+        let is_loss_accepted = owner.accepts_loss(survey.findings.end.bundle());
         match decide(&survey.findings, owner)? {
             // If they went on, nothing would have to begin again. A ledger here may be the longest.
             Restart::WithoutLedger => Err(Hindrance::OthersOutdated),
-            restart => Ok((survey, restart)),
+            restart => Ok((survey, restart, is_loss_accepted)),
         }
     }
 

@@ -9,7 +9,6 @@ use crate::consortium::exclusion::OUTDATED_KEYS;
 
 /// The reason of a wait that ends when other members answer, or when a person accepts their loss.
 pub const CONSENT_NEEDED: &str = "ConsentNeeded";
-const UNKNOWN: &str = "unknown.";
 
 /// Why restored orderers may not return yet.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -211,13 +210,7 @@ impl Obstacle {
 /// The name under which a person accepts the loss at a channel's unknown members. It has the form of
 /// an MSP id, and covers no other channel.
 pub(super) fn unknown_members(channel: &ChannelId) -> String {
-    format!("{UNKNOWN}{channel}")
-}
-
-/// Whether a person has given up any member's later blocks of this channel.
-pub fn is_loss_accepted(channel: &ChannelId, accept_loss_at: &[String]) -> bool {
-    let covers = |name: &String| name.strip_prefix(UNKNOWN).is_none_or(|it| it == channel.as_str());
-    accept_loss_at.iter().any(covers)
+    format!("unknown.{channel}")
 }
 
 fn names(members: &BTreeMap<MspId, String>) -> String {

@@ -139,6 +139,21 @@ pub fn check_founding(
     }
 }
 
+/// Checks that an orderer may drop its ledger, with which it would drop its proof of a fork.
+///
+/// # Errors
+/// [`Obstacle::Offered`].
+pub fn check_leaving(
+    channel: &ChannelId,
+    chain: &OrdererChannel,
+    accept_loss_at: &[String],
+) -> Result<(), Obstacle> {
+    match chain.contradicted().filter(|_| !accept_loss_at.contains(&unknown_members(channel))) {
+        Some(number) => Err(Obstacle::Offered { channel: channel.clone(), number }),
+        None => Ok(()),
+    }
+}
+
 /// How many blocks the others can have beyond an orderer that was only stopped. With more, its ledger
 /// is an old copy. `None` if they can order without it.
 pub fn usual_lead(others: Others<'_>) -> Option<u64> {
@@ -164,6 +179,14 @@ impl Restart {
 }
 
 impl Owner<'_> {
+    /// Whether a person has given up later blocks of the channel with this config.
+    pub fn accepts_loss(self, bundle: &Bundle) -> bool {
+        let organizations = bundle.organizations();
+        let mut members = organizations.iter().map(|org| &org.msp_id).chain(self.signs.members());
+        members.any(|msp_id| self.has_given_up(msp_id))
+            || self.accept_loss_at.contains(&unknown_members(bundle.channel_id()))
+    }
+
     fn has_given_up(self, msp_id: &MspId) -> bool {
         self.accept_loss_at.iter().any(|id| id == msp_id.as_str())
     }

@@ -98,7 +98,7 @@ impl Signs {
 
     /// Adds the block that one of the owner's orderers was offered.
     pub fn add_orderer(&mut self, chain: &OrdererChannel) {
-        let offer = |number| Offer { number, is_contradicted: number < chain.height };
+        let offer = |number| Offer { number, is_contradicted: chain.contradicted().is_some() };
         self.offers.extend(chain.offered.map(offer));
     }
 
@@ -106,6 +106,11 @@ impl Signs {
     pub(super) fn lacking_offer(&self, height: u64) -> Option<u64> {
         let lacking = self.offers.iter().filter(|it| it.is_contradicted || it.number >= height);
         lacking.map(|offer| offer.number).min()
+    }
+
+    /// The members that manifests name.
+    pub(super) fn members(&self) -> impl Iterator<Item = &MspId> {
+        self.named.iter().map(|named| &named.msp_id)
     }
 
     /// Whether a manifest or a record has any.

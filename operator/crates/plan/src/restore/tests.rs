@@ -413,7 +413,19 @@ fn an_offered_block_that_no_known_node_gives_needs_consent() {
     let unknown = format!("unknown.{CHANNEL}");
     assert_eq!(offered(8, 9).accepting(&unknown).decide(), Ok(Restart::Together));
 
-    assert!(is_loss_accepted(&channel, &[unknown]));
-    assert!(is_loss_accepted(&channel, &["Org1MSP".to_owned()]));
-    assert!(!is_loss_accepted(&channel, &["unknown.another".to_owned()]));
+    let forked = OrdererChannel { height: 9, offered: Some(8), ..OrdererChannel::default() };
+    assert_eq!(check_leaving(&channel, &forked, &[]), obstacle(8).map(drop));
+    assert_eq!(check_leaving(&channel, &forked, &[unknown]), Ok(()));
+}
+
+#[test]
+fn a_loss_is_accepted_only_for_the_channels_of_that_member() {
+    let scene = Scene::raft(1, 1).knowing(MANIFEST.replace("[org1]", "[org1, later]").as_str());
+    let accepts = |name: &str| {
+        let (orderers, accept_loss_at) = (&BTreeMap::new(), &[name.to_owned()]);
+        let owner = Owner { orderers, signs: &scene.signs, accept_loss_at };
+        owner.accepts_loss(scene.findings.end.bundle())
+    };
+    assert_eq!(["Org2MSP", "LaterMSP", "unknown.supply"].map(accepts), [true; 3]);
+    assert_eq!(["StrangerMSP", "unknown.another"].map(accepts), [false; 2]);
 }

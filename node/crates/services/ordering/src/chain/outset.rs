@@ -14,7 +14,7 @@ use weft_ledger::block_store::Tip;
 use weft_msp::ValidAt;
 use weft_protos::common::{Block, BlockHeader};
 use weft_types::BlockNumber;
-use weft_types::block::header_hash;
+use weft_types::block::{header_hash, metadata};
 
 /// The number of blocks for which offers count. A copy's log may still yield some of the channel's.
 const LENGTH: usize = 16;
@@ -70,7 +70,11 @@ impl Outset {
     #[must_use]
     pub fn verify(&self, newest: &Bundle, block: Block) -> Option<BlockHeader> {
         let is_lacking = self.lacks(newest.suite(), block.header.as_ref()?);
-        let is_proof = is_lacking && verify_signatures(newest, &block, ValidAt::Issuance).is_ok();
+        // Each signature costs a verification. One consenter may have left since.
+        let most = newest.orderer()?.consenters.len() + 1;
+        let is_proof = is_lacking
+            && metadata::signatures(&block).is_ok_and(|all| all.signatures.len() <= most)
+            && verify_signatures(newest, &block, ValidAt::Issuance).is_ok();
         block.header.filter(|_| is_proof)
     }
 }
