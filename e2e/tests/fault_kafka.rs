@@ -159,7 +159,7 @@ impl Site {
     async fn the_brokers_compress(&self) {
         for codec in ["gzip", "zstd"] {
             let change = format!("--alter --topic {TOPIC} --add-config compression.type={codec}");
-            self.brokers.tool(&format!("kafka.admin.ConfigCommand {change}"), "");
+            self.brokers.tool(&format!("org.apache.kafka.tools.ConfigCommand {change}"), "");
             self.commits().await;
         }
     }
@@ -201,7 +201,7 @@ impl Site {
     async fn compaction_is_turned_on(&self) {
         let set = |policy: &str| {
             let change = format!("--alter --topic {TOPIC} --add-config cleanup.policy={policy}");
-            self.brokers.tool(&format!("kafka.admin.ConfigCommand {change}"), "");
+            self.brokers.tool(&format!("org.apache.kafka.tools.ConfigCommand {change}"), "");
         };
         set("compact");
         self.refuse(&ORDERERS, "its cleanup.policy is compact; set it to delete").await;
