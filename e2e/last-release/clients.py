@@ -18,6 +18,9 @@ TAP_LINE = re.compile(
     re.MULTILINE,
 )
 TAP_INDENT = 4
+PYTHON_CONTRACT = "contracts/python/contract.py"
+MAIN_GUARD = 'if __name__ == "__main__":\n'
+EVENT_LOOP = "    import asyncio\n\n    asyncio.set_event_loop(asyncio.new_event_loop())\n"
 
 
 def suites(setup: Setup) -> dict[str, Suite]:
@@ -25,9 +28,16 @@ def suites(setup: Setup) -> dict[str, Suite]:
     return {file.name.removesuffix(".test.mjs"): partial(_run, setup, file) for file in files}
 
 
+def _set_event_loop(contract: Path) -> None:
+    """Takes the upgrade step for Python 3.14. Most suites share a network that has this contract."""
+    text = contract.read_text(encoding="utf-8").replace(EVENT_LOOP, "")
+    contract.write_text(text.replace(MAIN_GUARD, MAIN_GUARD + EVENT_LOOP), encoding="utf-8")
+
+
 def _run(setup: Setup, file: Path, _scratch: Path) -> list[Result]:
     directory = file.parents[1]
     env = setup.env | {name: str(setup.source / "built" / name) for name in BUILT_PROGRAMS}
+    _set_event_loop(directory / PYTHON_CONTRACT)
     run(["make", "install"], directory, env, timeout=None)
     # The report does not name a test's file, so each suite gets a run of its own.
     with subprocess.Popen(
