@@ -29,7 +29,7 @@ def suites(setup: Setup) -> dict[str, Suite]:
 
 
 def _set_event_loop(contract: Path) -> None:
-    """Takes the upgrade step for Python 3.14. Most suites share a network that has this contract."""
+    """Takes the upgrade step for Python 3.14. Many suites share a network with this contract."""
     text = contract.read_text(encoding="utf-8").replace(EVENT_LOOP, "")
     contract.write_text(text.replace(MAIN_GUARD, MAIN_GUARD + EVENT_LOOP), encoding="utf-8")
 
