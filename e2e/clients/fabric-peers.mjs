@@ -17,6 +17,8 @@ const ORGS = ['org1', 'org2'];
 const CHANNEL = 'mixed';
 /** Time for a private value or an approval to be at another peer, milliseconds. */
 const SOON = 3000;
+/** These reads are submitted too, to compare their validation. */
+const REVEALING = { 'gateway.revealingFunctions': 'private/range,private/byColor,private/endorsers' };
 
 /** Two organizations with a peer each, and contracts that use all kinds of state. */
 function manifest() {
@@ -33,7 +35,7 @@ function manifest() {
         });
     return [
         object('LedgerNetwork', CHANNEL, { ordering: { consensus: 'Raft', replicas: 1 } }),
-        ...ORGS.map((org) => organization(org, CHANNEL)),
+        ...ORGS.map((org) => organization(org, CHANNEL, { peers: { node: { config: REVEALING } } })),
         object('Channel', CHANNEL, { networkRef: CHANNEL, organizations: ORGS }),
         contract('keys', 'node', 'AND'),
         contract('private', 'private', 'OR', [
