@@ -75,7 +75,8 @@ impl Later<'_> {
         let mut names: BTreeSet<String> = self.index.contents.heights.keys().cloned().collect();
         names.extend(network.channels.iter().map(|channel| channel.id.to_string()));
         let evidence = Evidence::gather(self.restore, self.backup, &self.index.contents).await;
-        let (mut chains, mut given_up) = (Vec::new(), BTreeSet::new());
+        let mut chains = Vec::new();
+        let mut given_up = BTreeSet::new();
         for name in names {
             let signs = evidence.signs(&name);
             let Some(chain) = self.chain(&name, None).await? else {

@@ -65,7 +65,7 @@ impl RecentMembers {
 pub(crate) struct RoutingService {
     registrar: Arc<Registrar>,
     members: Mutex<RecentMembers>,
-    /// Strangers can make offers, so only one is verified at a time.
+    /// Anybody can make an offer, so only one is verified at a time.
     verifying: tokio::sync::Mutex<()>,
 }
 
@@ -129,7 +129,8 @@ impl Routing for RoutingService {
         let Some(channel) = self.registrar.find(&channel) else {
             return Ok(Response::new(Outset::default()));
         };
-        let (outset, bundle) = (channel.status().outset, channel.bundle());
+        let outset = channel.status().outset;
+        let bundle = channel.bundle();
         if let Some(block) = block {
             let turn = self.verifying.lock().await;
             let header = blocking(|| outset.verify(&bundle, block)).await;

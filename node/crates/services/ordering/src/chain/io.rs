@@ -73,7 +73,7 @@ pub enum Answer {
     Unknown,
 }
 
-/// A command. All but an offer are those of this orderer's administrator.
+/// A command. This orderer's administrator gives all of them except an offer.
 pub enum Command {
     /// These are the [peers](weft_config::PeerAddress) to compare the ledger with.
     Peers(Vec<String>),

@@ -35,7 +35,7 @@ impl Outset {
         Self { height: tip.height, hashes: [tip.last_hash.clone()].into(), given_up }
     }
 
-    /// Starts anew at the end of a chain that the administrator has continued.
+    /// Starts again at the end of a chain that the administrator has continued.
     pub(super) fn move_to(&mut self, tip: &Tip, is_loss_accepted: bool) {
         *self = Self::at(tip, is_loss_accepted.then_some(tip.height).or(self.given_up));
     }
