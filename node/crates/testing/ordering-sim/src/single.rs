@@ -238,6 +238,24 @@ fn a_follower_watches_the_leader_while_other_inputs_never_end() {
     assert_eq!(forwarded, Some((1, held)));
 }
 
+#[test]
+fn a_leader_gains_no_time_by_ordering_a_config_update() {
+    let mut single = Single::of(Kind::Bft, 4, 1);
+    single.pass(1);
+    single.give(Input::Probed { ahead: false }).unwrap();
+    let held = single.transact(1);
+    single.at += fixture::ELECTION_MS;
+    let bundle = fixture::bundle(&single.store.block(0).unwrap().unwrap());
+    let applied = consenters::applied(&bundle, &Bytes::new(), 1).unwrap();
+    let entry = Entry::config(encode(&single.config()), weft_engine::Change::None);
+    single.core.deliver(applied.next_block(applied.index + 1, entry)).unwrap();
+    let effects = single.pass(0);
+    assert!(effects.iter().any(|effect| matches!(effect, Effect::Adopt(_))));
+    let reminds =
+        |effect: &Effect| matches!(effect, Effect::Forward { envelope, .. } if *envelope == held);
+    assert!(effects.iter().any(reminds));
+}
+
 /// A transaction of this type for this channel.
 fn transaction(kind: HeaderType, channel: &str, signer: &dyn Signer) -> Bytes {
     let spec = EnvelopeSpec {

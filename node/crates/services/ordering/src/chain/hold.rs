@@ -47,7 +47,10 @@ impl Core {
         }
         let id = match self.check_submit(&submit) {
             Ok(id) => id,
-            Err(outcome) => return self.refuse(submit.reply, outcome),
+            Err(outcome) => {
+                self.release_place(&submit.envelope);
+                return self.refuse(submit.reply, outcome);
+            }
         };
         self.reply(submit.reply, (common::Status::Success, String::new()));
         let (now, sequence) = (self.now.at, self.sequence());
@@ -79,6 +82,13 @@ impl Core {
         let held = self.pool.as_mut().map(Pool::take_all).unwrap_or_default();
         for submit in held {
             self.hold(submit);
+        }
+    }
+
+    /// Gives up the place of an envelope, if it was held under an earlier config.
+    pub(super) fn release_place(&mut self, envelope: &Bytes) {
+        if let (Some(pool), Ok(parsed)) = (&mut self.pool, msgprocessor::parse(envelope)) {
+            pool.release(&RequestId::of(self.published.suite(), &parsed));
         }
     }
 

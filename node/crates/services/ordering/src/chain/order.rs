@@ -159,6 +159,9 @@ impl Core {
     }
 
     pub(super) fn reprocessed(&mut self, submit: Submit, result: Result<(Bytes, u64), Outcome>) {
+        if result.is_err() {
+            self.release_place(&submit.envelope);
+        }
         match result {
             Ok((envelope, sequence)) => self.submit(Submit { envelope, sequence, ..submit }),
             // Another orderer's came first, or this node tries again.

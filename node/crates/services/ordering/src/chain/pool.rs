@@ -3,7 +3,8 @@
 //!
 //! Clients send to every consenter, so an honest leader has an envelope as soon as the others. If no
 //! block has it in time, the leader gets it from each of them, then comes under suspicion, and in the
-//! end the envelope is dropped. The time starts again with every view.
+//! end the envelope is dropped. The time starts again with every view, but not with a new config: a leader
+//! could otherwise hold an envelope back for ever, by ordering updates of its own.
 //!
 //! A leader that works off a backlog over a slow link holds nothing back. So the time that its blocks
 //! may have travelled does not count, up to the time for the bytes that were here before an envelope.
@@ -50,6 +51,11 @@ type Place = u64;
 struct Held {
     id: RequestId,
     submit: Submit,
+    wait: Wait,
+}
+
+#[derive(Clone, Copy)]
+struct Wait {
     since: Millis,
     /// When the envelopes up to this one have crossed the slowest link. It grows with the place.
     backlog_end: Millis,
@@ -72,6 +78,8 @@ pub(super) struct Pool {
     options: PoolOptions,
     held: BTreeMap<Place, Held>,
     places: HashMap<RequestId, Place>,
+    /// The places of envelopes that are validated under a new config.
+    reserved: HashMap<RequestId, (Place, Wait)>,
     /// The bytes of the held envelopes.
     bytes: usize,
     /// The time up to which the leader's blocks account for the wait.
@@ -92,6 +100,7 @@ impl Pool {
             options,
             held: BTreeMap::new(),
             places: HashMap::new(),
+            reserved: HashMap::new(),
             bytes: 0,
             excused: Millis(0),
             next: 0,
@@ -120,12 +129,23 @@ impl Pool {
         if self.knows(&id) {
             return;
         }
-        self.places.insert(id, self.next);
         self.bytes += submit.envelope.len();
-        let before = self.held.last_key_value().map_or(now, |(_, held)| held.backlog_end);
+        let (place, wait) = self.reserved.remove(&id).unwrap_or_else(|| self.last_place(now));
+        self.batched = self.batched.min(place);
+        if submit.config {
+            // It is signed again for each config, and the others refuse an earlier form.
+            self.forwarded = self.forwarded.min(place);
+            self.suspected = self.suspected.min(place);
+        }
+        self.places.insert(id, place);
+        self.held.insert(place, Held { id, submit, wait });
+    }
+
+    fn last_place(&mut self, now: Millis) -> (Place, Wait) {
+        let before = self.held.last_key_value().map_or(now, |(_, held)| held.wait.backlog_end);
         let backlog_end = now.plus(transfer_ms(self.bytes)).max(before);
-        self.held.insert(self.next, Held { id, submit, since: now, backlog_end });
         self.next += 1;
+        (self.next - 1, Wait { since: now, backlog_end })
     }
 
     /// Whether such an envelope is held or was ordered.
@@ -151,8 +171,14 @@ impl Pool {
         self.batched = 0;
     }
 
+    /// Gives up the place of an envelope that a new config refuses.
+    pub fn release(&mut self, id: &RequestId) {
+        self.reserved.remove(id);
+    }
+
     /// Removes an envelope.
     pub fn remove(&mut self, id: &RequestId) {
+        self.release(id);
         if let Some(held) = self.places.remove(id).and_then(|place| self.held.remove(&place)) {
             self.bytes -= held.submit.envelope.len();
         }
@@ -160,13 +186,13 @@ impl Pool {
 
     /// Notes that the leader has had a block of this many bytes decided.
     pub fn excuse(&mut self, bytes: usize, now: Millis) {
-        let oldest = self.held.first_key_value().map_or(now, |(_, held)| held.since);
+        let oldest = self.held.first_key_value().map_or(now, |(_, held)| held.wait.since);
         self.excused = self.excused.max(oldest).plus(transfer_ms(bytes)).min(now);
     }
 
     /// The time from which an envelope's wait counts against the leader.
     fn counts_from(&self, held: &Held) -> Millis {
-        held.since.max(self.excused.min(held.backlog_end))
+        held.wait.since.max(self.excused.min(held.wait.backlog_end))
     }
 
     /// Removes an envelope that a block has, and later copies of it.
@@ -182,8 +208,10 @@ impl Pool {
         }
     }
 
-    /// Removes all envelopes.
+    /// Removes all envelopes. Each that is added again has its place and its time, unless it was
+    /// [released](Self::release).
     pub fn take_all(&mut self) -> Vec<Submit> {
+        self.reserved.extend(self.held.iter().map(|(place, held)| (held.id, (*place, held.wait))));
         self.places.clear();
         self.bytes = 0;
         std::mem::take(&mut self.held).into_values().map(|held| held.submit).collect()
@@ -192,7 +220,8 @@ impl Pool {
     /// Starts the time again, for another leader.
     pub fn restart(&mut self, now: Millis) {
         (self.forwarded, self.suspected) = (0, 0);
-        self.held.values_mut().for_each(|held| held.since = now);
+        self.held.values_mut().for_each(|held| held.wait.since = now);
+        self.reserved.values_mut().for_each(|(_, wait)| wait.since = now);
     }
 
     /// Moves on to `now`.
@@ -344,6 +373,18 @@ mod tests {
     fn a_backlog_excuses_a_leader_only_while_it_orders_and_not_for_ever() {
         assert_eq!(suspected_after(1_000), Some(12));
         assert_eq!(suspected_after(500_000), Some(40 + 12));
+    }
+
+    #[test]
+    fn a_new_config_gives_the_leader_no_more_time() {
+        let mut pool = pool(&["refused", "held"]);
+        assert_eq!(batch(&mut pool), ["refused", "held"]);
+        pool.take_all();
+        pool.release(&id("refused"));
+        ["refused", "held"].into_iter().for_each(|name| add(&mut pool, name, NOW.plus(29)));
+        assert_eq!(batch(&mut pool), ["held", "refused"]);
+        assert_eq!(pool.due(NOW.plus(30)).suspect, Some(("held".into(), 3)));
+        assert_eq!(pool.wakeup(), Some(NOW.plus(29 + 10)));
     }
 
     #[test]
