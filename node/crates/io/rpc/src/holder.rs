@@ -1,15 +1,30 @@
-//! Holders of shares.
+//! Holders of shares, and the [groups](Group) in which they count together.
 
+use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
+use parking_lot::RwLock;
 use prost::Message;
+use weft_base::shares::Group;
 use weft_crypto::Digest;
 use weft_types::MspId;
 
 /// Bits of an IPv6 address that name a network; a host may use all addresses in it (RFC 4291,
 /// 2.5.4).
 const IPV6_PREFIX: u32 = 64;
+
+/// The member that runs each organization of orderers. All channels of the process share its pools.
+static COMPANIES: LazyLock<RwLock<HashMap<Arc<str>, Group>>> = LazyLock::new(RwLock::default);
+/// The group of all [signers](Holder::Signer). No MSP id has a space.
+static SIGNERS: LazyLock<Group> = LazyLock::new(|| "all signers".into());
+
+/// Notes organizations of orderers, each with the member whose company it is of.
+pub fn note_companies<'a>(orderers: impl IntoIterator<Item = (&'a MspId, MspId)>) {
+    let named =
+        orderers.into_iter().map(|(id, member)| (id.as_str().into(), member.as_str().into()));
+    COMPANIES.write().extend(named);
+}
 
 /// A `msp.SerializedIdentity` without its certificate, which decoding would copy.
 #[derive(Message)]
@@ -24,8 +39,11 @@ pub enum Holder {
     /// Clients with TLS certificates from one CA of the node's own files, or from the CAs that the same
     /// several organizations list.
     Authority(Digest),
-    /// An organization by its MSP id, after its signature or its TLS certificate was verified.
+    /// An organization by its MSP id, which has proved that it is the caller.
     Organization(Arc<str>),
+    /// The organization that has signed a message. Whoever has seen the message can send it again, so
+    /// this share is apart from the organization's own.
+    Signer(Arc<str>),
     /// Unauthenticated callers from one address or IPv6 network.
     Address(IpAddr),
 }
@@ -42,7 +60,36 @@ impl Holder {
     #[must_use]
     pub fn signer(identity: &[u8]) -> Self {
         let identity = IdentityOwner::decode(identity).unwrap_or_default();
-        Self::Organization(identity.mspid.into())
+        Self::Signer(identity.mspid.into())
+    }
+
+    /// The organization of such an identity, whose signature covers the connection.
+    #[must_use]
+    pub fn present(identity: &[u8]) -> Self {
+        Self::Organization(IdentityOwner::decode(identity).unwrap_or_default().mspid.into())
+    }
+
+    /// The holder for a signer's message from this caller. It is the signer's organization if the caller
+    /// is of its company, or has a CA that no single company lists.
+    #[must_use]
+    pub fn sent_by(self, caller: &Self) -> Self {
+        match (self, caller) {
+            (Self::Signer(id), Self::Authority(_)) => Self::Organization(id),
+            (Self::Signer(id), Self::Organization(own)) if company_of(&id) == company_of(own) => {
+                Self::Organization(id)
+            }
+            (holder, _) => holder,
+        }
+    }
+
+    /// Its group: a company's organizations are one, and so are all signers.
+    #[must_use]
+    pub fn group(&self) -> Option<Group> {
+        match self {
+            Self::Organization(msp_id) => Some(company_of(msp_id)),
+            Self::Signer(_) => Some(SIGNERS.clone()),
+            Self::Authority(_) | Self::Address(_) => None,
+        }
     }
 
     /// Unauthenticated callers from an address.
@@ -67,5 +114,41 @@ impl Holder {
     #[must_use]
     pub fn class(&self) -> &'static str {
         if self.is_stranger() { "stranger" } else { "organization" }
+    }
+}
+
+fn company_of(msp_id: &Arc<str>) -> Group {
+    COMPANIES.read().get(msp_id).unwrap_or(msp_id).clone()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::budget::Slots;
+
+    fn id(name: &str) -> MspId {
+        MspId::new(name).unwrap()
+    }
+
+    fn fill(slots: &Slots, holder: &Holder) -> Vec<crate::budget::Slot> {
+        std::iter::from_fn(|| slots.enter(holder).ok()).collect()
+    }
+
+    #[test]
+    fn a_company_gains_little_by_its_second_msp() {
+        note_companies([(&id("TwiceOrdererMSP"), id("TwiceMSP"))]);
+        let slots = Slots::new("streams", 1000);
+        let held = ["TwiceMSP", "TwiceOrdererMSP", "OtherMSP"]
+            .map(|name| fill(&slots, &Holder::organization(&id(name))));
+        assert_eq!(held.each_ref().map(Vec::len), [800, 80, 96]);
+    }
+
+    #[test]
+    fn replayed_messages_take_nothing_from_their_signers_own_connections() {
+        let slots = Slots::new("streams", 1000);
+        let replayer = Holder::organization(&id("ReplayMSP"));
+        let sent = |signer: &str, caller: &Holder| Holder::Signer(signer.into()).sent_by(caller);
+        let _held = ["A", "B", "C", "D", "E"].map(|signer| fill(&slots, &sent(signer, &replayer)));
+        assert!(fill(&slots, &sent("A", &Holder::organization(&id("A")))).len() > 80);
     }
 }

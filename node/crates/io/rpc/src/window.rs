@@ -28,8 +28,10 @@ const LEAST_STEP_BYTES: usize = 128 << 10;
 
 /// The growth of all windows of this process: for members that call it, and under `None` for the
 /// connections that it opens.
-pub(crate) static BUDGET: LazyLock<Shares<Option<Holder>>> =
-    LazyLock::new(|| Shares::sized(PROCESS.part(4).at_most(1 << 30).yielding()));
+pub(crate) static BUDGET: LazyLock<Shares<Option<Holder>>> = LazyLock::new(|| {
+    let size = PROCESS.part(4).at_most(1 << 30).yielding();
+    Shares::sized(size).grouped(|holder: &Option<Holder>| holder.as_ref()?.group())
+});
 
 /// A window with its share of a budget.
 #[derive(Debug)]

@@ -6,6 +6,10 @@
 //! (dynamic thresholds: Choudhury and Hahne, "Dynamic Queue Length Thresholds for Shared-Memory
 //! Packet Switches", IEEE/ACM Transactions on Networking 6(2), 1998).
 //!
+//! Each further holder leaves only a fifth of the rest. So holders that one party controls form a
+//! [`Group`], and each of them counts half of the others' units as its own. A group of any size then
+//! leaves a ninth of the pool.
+//!
 //! Unauthenticated callers need a smaller pool of their own, by address: a pool bounds the total of
 //! its holders, but not their number.
 
@@ -21,6 +25,9 @@ use crate::memory::Size;
 /// A holder's units are at most this many times the free ones.
 pub const FACTOR: usize = 4;
 
+/// The name of holders that one party controls.
+pub type Group = Arc<str>;
+
 /// No units are available to this holder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Exhausted {
@@ -34,13 +41,17 @@ pub enum Exhausted {
 
 /// A pool of units and their holders. Clones share it.
 #[derive(Debug)]
-pub struct Shares<K>(Arc<Mutex<Pool<K>>>);
+pub struct Shares<K> {
+    pool: Arc<Mutex<Pool<K>>>,
+    group_of: fn(&K) -> Option<Group>,
+}
 
 #[derive(Debug)]
 struct Pool<K> {
     size: Size,
     used: usize,
     held: HashMap<K, usize>,
+    held_by_groups: HashMap<Group, usize>,
     /// Holders that have waited in vain, each until a release leaves it fewer than these units.
     stalled: HashMap<K, usize>,
     /// Waiters for free units.
@@ -49,7 +60,7 @@ struct Pool<K> {
 
 impl<K> Clone for Shares<K> {
     fn clone(&self) -> Self {
-        Self(Arc::clone(&self.0))
+        Self { pool: Arc::clone(&self.pool), group_of: self.group_of }
     }
 }
 
@@ -67,10 +78,17 @@ impl<K: Clone + Eq + Hash> Shares<K> {
             size,
             used: 0,
             held: HashMap::new(),
+            held_by_groups: HashMap::new(),
             stalled: HashMap::new(),
             waiting: Vec::new(),
         };
-        Self(Arc::new(Mutex::new(pool)))
+        Self { pool: Arc::new(Mutex::new(pool)), group_of: |_| None }
+    }
+
+    /// The same pool, whose holders are in these groups.
+    #[must_use]
+    pub fn grouped(self, group_of: fn(&K) -> Option<Group>) -> Self {
+        Self { group_of, ..self }
     }
 
     /// Reduces a request to half of the pool. So a message of any size finds room beside a few
@@ -85,8 +103,9 @@ impl<K: Clone + Eq + Hash> Shares<K> {
     /// # Errors
     /// [`Exhausted`] names the exceeded limit.
     pub fn try_take(&self, holder: &K, units: usize) -> Result<Share<K>, Exhausted> {
-        self.0.lock().take(holder, units)?;
-        Ok(Share { pool: self.clone(), holder: holder.clone(), units })
+        let group = (self.group_of)(holder);
+        self.pool.lock().take(holder, group.as_ref(), units)?;
+        Ok(Share { shares: self.clone(), holder: holder.clone(), group, units })
     }
 
     /// As [`try_take`](Self::try_take), but waits for the [`fitted`](Self::fitted) units.
@@ -97,9 +116,12 @@ impl<K: Clone + Eq + Hash> Shares<K> {
     /// Polls [`take`](Self::take).
     pub fn poll_take(&self, holder: &K, units: usize, cx: &mut Context<'_>) -> Poll<Share<K>> {
         let units = self.fitted(units);
-        let mut pool = self.0.lock();
-        match pool.take(holder, units) {
-            Ok(()) => Poll::Ready(Share { pool: self.clone(), holder: holder.clone(), units }),
+        let group = (self.group_of)(holder);
+        let mut pool = self.pool.lock();
+        match pool.take(holder, group.as_ref(), units) {
+            Ok(()) => {
+                Poll::Ready(Share { shares: self.clone(), holder: holder.clone(), group, units })
+            }
             Err(_) => {
                 if !pool.waiting.iter().any(|waiting| waiting.will_wake(cx.waker())) {
                     pool.waiting.push(cx.waker().clone());
@@ -112,37 +134,37 @@ impl<K: Clone + Eq + Hash> Shares<K> {
     /// Units in all.
     #[must_use]
     pub fn total(&self) -> usize {
-        self.0.lock().size.total()
+        self.pool.lock().size.total()
     }
 
     /// Free units.
     #[must_use]
     pub fn free(&self) -> usize {
-        self.0.lock().free()
+        self.pool.lock().free()
     }
 
     /// Units that all holders have.
     #[must_use]
     pub fn used(&self) -> usize {
-        self.0.lock().used
+        self.pool.lock().used
     }
 
     /// Whether somebody has waited for units since the last release.
     #[must_use]
     pub fn is_wanted(&self) -> bool {
-        !self.0.lock().waiting.is_empty()
+        !self.pool.lock().waiting.is_empty()
     }
 
     /// Units of one holder.
     #[must_use]
     pub fn held_by(&self, holder: &K) -> usize {
-        self.0.lock().held_by(holder)
+        self.pool.lock().held_by(holder)
     }
 
     /// Notes that a holder has waited in vain. It is stalled until it holds less than now; if it
     /// holds nothing, until it has taken units and released them.
     pub fn mark_stalled(&self, holder: &K) {
-        let mut pool = self.0.lock();
+        let mut pool = self.pool.lock();
         let held = pool.held_by(holder);
         pool.stalled.insert(holder.clone(), held.max(1));
     }
@@ -150,7 +172,7 @@ impl<K: Clone + Eq + Hash> Shares<K> {
     /// Whether a holder is still [stalled](Self::mark_stalled).
     #[must_use]
     pub fn is_stalled(&self, holder: &K) -> bool {
-        self.0.lock().stalled.contains_key(holder)
+        self.pool.lock().stalled.contains_key(holder)
     }
 }
 
@@ -163,27 +185,28 @@ impl<K: Clone + Eq + Hash> Pool<K> {
         self.held.get(holder).copied().unwrap_or(0)
     }
 
-    fn take(&mut self, holder: &K, units: usize) -> Result<(), Exhausted> {
+    fn take(&mut self, holder: &K, group: Option<&Group>, units: usize) -> Result<(), Exhausted> {
         let free = self.free().checked_sub(units).ok_or(Exhausted::Pool)?;
         let before = self.held_by(holder);
         let held = before.saturating_add(units);
-        if held > free.saturating_mul(FACTOR) || before >= self.size.enough_for_one() {
+        let of_group = group.and_then(|group| self.held_by_groups.get(group)).copied().unwrap_or(0);
+        let counted = held.saturating_add(of_group.saturating_sub(before) / 2);
+        if counted > free.saturating_mul(FACTOR) || before >= self.size.enough_for_one() {
             return Err(Exhausted::Holder);
         }
         self.used += units;
         self.held.insert(holder.clone(), held);
+        self.held_by_groups.extend(group.map(|group| (Group::clone(group), of_group + units)));
         Ok(())
     }
 
     /// Returns the waiters, to be woken without the lock.
     #[must_use]
-    fn release(&mut self, holder: &K, units: usize) -> Vec<Waker> {
+    fn release(&mut self, holder: &K, group: Option<&Group>, units: usize) -> Vec<Waker> {
         self.used -= units;
-        if let Some(held) = self.held.get_mut(holder) {
-            *held = held.saturating_sub(units);
-            if *held == 0 {
-                self.held.remove(holder);
-            }
+        subtract(&mut self.held, holder, units);
+        if let Some(group) = group {
+            subtract(&mut self.held_by_groups, group, units);
         }
         if self.stalled.get(holder).is_some_and(|level| self.held_by(holder) < *level) {
             self.stalled.remove(holder);
@@ -192,12 +215,22 @@ impl<K: Clone + Eq + Hash> Pool<K> {
     }
 }
 
+fn subtract<K: Eq + Hash>(all: &mut HashMap<K, usize>, key: &K, units: usize) {
+    if let Some(held) = all.get_mut(key) {
+        *held = held.saturating_sub(units);
+        if *held == 0 {
+            all.remove(key);
+        }
+    }
+}
+
 /// Units that are released when this is dropped.
 #[derive(Debug)]
 #[must_use = "the units are free again when this is dropped"]
 pub struct Share<K: Clone + Eq + Hash> {
-    pool: Shares<K>,
+    shares: Shares<K>,
     holder: K,
+    group: Option<Group>,
     units: usize,
 }
 
@@ -213,7 +246,7 @@ impl<K: Clone + Eq + Hash> Share<K> {
     /// # Errors
     /// [`Exhausted`]; what is held already stays.
     pub fn grow(&mut self, units: usize) -> Result<(), Exhausted> {
-        self.pool.0.lock().take(&self.holder, units)?;
+        self.shares.pool.lock().take(&self.holder, self.group.as_ref(), units)?;
         self.units += units;
         Ok(())
     }
@@ -228,7 +261,7 @@ impl<K: Clone + Eq + Hash> Share<K> {
     }
 
     fn give_back(&self, units: usize) {
-        let waiting = self.pool.0.lock().release(&self.holder, units);
+        let waiting = self.shares.pool.lock().release(&self.holder, self.group.as_ref(), units);
         waiting.into_iter().for_each(Waker::wake);
     }
 }
@@ -283,6 +316,16 @@ mod tests {
     }
 
     #[test]
+    fn a_group_of_any_size_leaves_a_ninth() {
+        let pool = Shares::new(9000).grouped(|holder: &&str| Some(holder[..1].into()));
+        let held = ["a1", "a2", "a3", "a4", "a5", "a6"].map(|holder| fill(&pool, holder));
+        assert_eq!(held.each_ref().map(Vec::len), [7200, 720, 72, 7, 1, 0]);
+        assert_eq!(fill(&pool, "b1").len(), 800);
+        drop(held);
+        assert!(pool.pool.lock().held_by_groups.is_empty());
+    }
+
+    #[test]
     fn what_is_dropped_is_free_again() {
         let pool = Shares::new(10);
         let mut share = pool.try_take(&"a", 2).unwrap();
@@ -293,7 +336,7 @@ mod tests {
         assert_eq!(share.units(), 5);
         drop(share);
         assert_eq!((pool.held_by(&"a"), pool.free()), (0, 10));
-        assert!(pool.0.lock().held.is_empty());
+        assert!(pool.pool.lock().held.is_empty());
     }
 
     #[test]

@@ -77,6 +77,15 @@ pub fn has_records(bundle: &Bundle) -> bool {
     names.any(|name| name.starts_with(SEATS_PREFIX))
 }
 
+/// The organizations of orderers that name a member as their company, each with the first such member.
+#[must_use]
+pub fn of_orderers(bundle: &Bundle) -> Vec<(&MspId, MspId)> {
+    let is_member = |id: &MspId| bundle.application().is_some_and(|it| it.org_of(id).is_some());
+    let ordering = parts(bundle).into_iter().filter(|part| part.section == keys::ORDERER);
+    let named = |part: Part<'_>| part.company().into_iter().find(is_member);
+    ordering.filter_map(|part| Some((&part.org.msp_id, named(part)?))).collect()
+}
+
 /// Checks an update from `current` to `next`. `is_signed` says whether its signatures satisfy the policy
 /// at a path.
 ///

@@ -15,6 +15,7 @@ use weft_config::Bundle;
 use weft_config::statement::{Statement, StatementError, is_current};
 use weft_msp::Window;
 use weft_protos::board::{Answer, Known, SignedStatement};
+use weft_rpc::budget::Holder;
 use weft_types::{ChannelId, MspId, Timestamp};
 
 /// Bytes around a statement in an answer: its tag and its length.
@@ -79,7 +80,8 @@ struct Kept {
 impl Store {
     /// The empty store of a node of the organization `own`.
     pub fn new(own: MspId, memory: Size, answer_bytes: usize) -> Self {
-        Self { own, memory: Shares::sized(memory), answer_bytes, boards: BTreeMap::new() }
+        let memory = Shares::sized(memory).grouped(|author| Holder::organization(author).group());
+        Self { own, memory, answer_bytes, boards: BTreeMap::new() }
     }
 
     /// Keeps those of the statements that verify under the channel's config and find room.

@@ -547,6 +547,7 @@ struct ChannelRoots(ReloadingTls);
 
 impl ConfigListener for ChannelRoots {
     fn configured(&self, bundle: &Bundle) {
+        weft_rpc::budget::note_companies(weft_config::company::of_orderers(bundle));
         let source = format!("channel/{}", bundle.channel_id());
         let mut roots = Vec::new();
         for (owner, pem) in bundle.tls_cas() {

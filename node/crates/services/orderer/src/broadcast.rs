@@ -159,7 +159,7 @@ impl BroadcastService {
         let share = started.elapsed().div_f64(parsed.len().max(1) as f64);
         let mut validated = Vec::with_capacity(parsed.len());
         for envelope in parsed {
-            let one = self.validate(envelope, share);
+            let one = self.validate(envelope, share).await;
             let refused = one.checked.is_err();
             validated.push(one);
             if refused {
@@ -190,14 +190,14 @@ impl BroadcastService {
     }
 
     /// `spent` is the envelope's share of the time that the envelopes took together.
-    fn validate(
+    async fn validate(
         &self,
         envelope: Result<ParsedEnvelope, EnvelopeError>,
         spent: Duration,
     ) -> Validated {
         let started = Instant::now();
         let mut record = Record::new(self.metrics.clone());
-        let checked = self.check(envelope, &mut record);
+        let checked = self.check(envelope, &mut record).await;
         record.validated = spent + started.elapsed();
         Validated { checked, record }
     }
@@ -216,17 +216,21 @@ impl BroadcastService {
         let lacks_channel = matches!(checked, Err(Rejection::UnknownChannel { .. }));
         let outcome = match checked {
             Ok((channel, checked)) => {
+                let signer = Holder::signer(&checked.creator);
                 if slot.is_none() {
-                    let signer = Holder::signer(&checked.creator);
                     let holder = call.map_or(Ok(signer.clone()), |call| call.own(&signer))?;
                     *slot = Some(self.slots.enter(&holder)?);
                 }
+                let sender = match call {
+                    Some(call) => signer.sent_by(&call.holder()),
+                    None => signer,
+                };
                 let throttle = &self.registrar.context().budgets.throttle;
                 let delay = throttle.delay(&checked.creator, record.submitted);
                 if !delay.is_zero() {
                     tokio::time::sleep(delay).await;
                 }
-                let claim = channel.claim(&checked);
+                let claim = channel.claim(&checked, sender);
                 match room_for(claim, bytes, call).await {
                     Some(room) => channel.submit(checked, room),
                     None => Pending::Ready((Status::ServiceUnavailable, NO_ROOM.to_owned())),
@@ -251,7 +255,7 @@ impl BroadcastService {
     }
 
     /// Validates an envelope for its channel.
-    fn check(
+    async fn check(
         &self,
         envelope: Result<ParsedEnvelope, EnvelopeError>,
         record: &mut Record,
@@ -269,7 +273,7 @@ impl BroadcastService {
         record.channel = channel.id().as_str().to_owned();
         record.kind = header.header_type().map_or("UNKNOWN", |kind| HeaderType::as_str_name(&kind));
         let class = msgprocessor::classify(&parsed)?;
-        match channel.check(parsed, class) {
+        match channel.check(parsed, class).await {
             Ok(checked) => Ok((channel, checked)),
             // Gateways take a refusal as final, and a consenter may accept the envelope.
             Err(_) if channel.only_follows() => {

@@ -9,12 +9,13 @@ use parking_lot::Mutex;
 use prometheus::{PullingGauge, Registry};
 use tokio::time::timeout;
 use weft_base::memory::{PROCESS, Size};
-use weft_base::shares::{Share, Shares};
+use weft_base::shares::{Group, Share, Shares};
 use weft_engine::NodeId;
 use weft_rpc::budget::{Holder, ReceivedParts};
 use weft_settings::OrdererSettings;
 use weft_types::ChannelId;
 
+use crate::allowance::Allowances;
 use crate::throttle::Throttle;
 
 /// Messages of clients and other orderers while they arrive.
@@ -24,7 +25,9 @@ pub(crate) static RECEIVED: ReceivedParts = ReceivedParts {
 };
 /// Envelopes from their admission until a block has them. Consensus makes a few copies of each.
 static ENVELOPES: Size = PROCESS.part(3);
-/// The longest wait for a share of that.
+/// The same for config updates, so that no flood of transactions shuts a revocation out.
+static CONFIGS: Size = PROCESS.part(1);
+/// The longest wait for a share of those.
 const ROOM_TIMEOUT: Duration = Duration::from_secs(5);
 /// Large messages of consensus that wait for their channels; as much again may wait for the
 /// connection to each other orderer. A leader stays well below this unless a node falls behind.
@@ -45,15 +48,34 @@ pub(crate) const SMALL_MESSAGE_BYTES: usize = weft_engine::link::SMALL_BYTES;
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Submitter {
     pub(crate) channel: ChannelId,
-    pub(crate) signer: Holder,
+    pub(crate) sender: Holder,
     /// An envelope from another consenter cannot wait, so it does not compete with those that can.
     pub(crate) is_forwarded: bool,
 }
 
+impl Submitter {
+    fn group(&self) -> Option<Group> {
+        self.sender.group()
+    }
+}
+
+/// The consenter whose messages share a part of the queues.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub(crate) struct Speaker {
+    pub(crate) node: NodeId,
+    /// Its organization, where consenters may lie.
+    pub(crate) owner: Option<Holder>,
+}
+
+impl Speaker {
+    pub(crate) fn group(&self) -> Option<Group> {
+        self.owner.as_ref()?.group()
+    }
+}
+
 /// An envelope's share of the queues.
 pub struct Room {
-    /// The organization of its signer.
-    pub(crate) signer: Holder,
+    pub(crate) sender: Holder,
     pub(crate) _share: Share<Submitter>,
 }
 
@@ -73,7 +95,7 @@ impl Claim {
     }
 
     fn room(&self, share: Share<Submitter>) -> Room {
-        Room { signer: self.submitter.signer.clone(), _share: share }
+        Room { sender: self.submitter.sender.clone(), _share: share }
     }
 
     /// Waits for the room, but not for long. After a wait in vain, the submitter's envelopes do not
@@ -94,7 +116,8 @@ impl Claim {
 #[derive(Debug)]
 pub struct Budgets {
     envelopes: Shares<Submitter>,
-    pub(crate) incoming: Shares<(ChannelId, NodeId)>,
+    configs: Shares<Submitter>,
+    pub(crate) incoming: Shares<(ChannelId, Speaker)>,
     /// By the address of the other orderer.
     outgoing: Mutex<HashMap<String, Shares<ChannelId>>>,
     reads: Shares<()>,
@@ -103,6 +126,7 @@ pub struct Budgets {
     /// Each running channel has a clone.
     logs: Arc<Size>,
     pub(crate) throttle: Throttle,
+    pub(crate) allowances: Allowances,
 }
 
 /// A running channel's part of the memory for logs.
@@ -117,26 +141,29 @@ impl Budgets {
         let chosen_bytes = if is_chosen { queue_bytes.saturating_mul(2) } else { 0 };
         let logs = settings.raft.snapshot_interval_bytes.map_or(LOGS, |_| Size::fixed(usize::MAX));
         Self {
-            envelopes: Shares::sized(ENVELOPES.at_least(chosen_bytes)),
-            incoming: Shares::sized(MESSAGES),
+            envelopes: Shares::sized(ENVELOPES.at_least(chosen_bytes)).grouped(Submitter::group),
+            configs: Shares::sized(CONFIGS).grouped(Submitter::group),
+            incoming: Shares::sized(MESSAGES).grouped(|(_, from): &(_, Speaker)| from.group()),
             outgoing: Mutex::default(),
             reads: Shares::sized(READS),
             readers: tokio::sync::Mutex::default(),
             logs: Arc::new(logs),
             throttle: Throttle::new(settings.orderer_limits.broadcast_rate),
+            allowances: Allowances::default(),
         }
     }
 
     /// Registers the gauge of the queues.
     pub(crate) fn register(&self, registry: &Registry) -> Result<(), prometheus::Error> {
         let help = "Bytes of envelopes that this orderer has admitted and no block has yet.";
-        let envelopes = self.envelopes.clone();
-        let read = Box::new(move || envelopes.used() as f64);
+        let pools = [self.envelopes.clone(), self.configs.clone()];
+        let read = Box::new(move || pools.iter().map(Shares::used).sum::<usize>() as f64);
         registry.register(Box::new(PullingGauge::new("broadcast_queued_bytes", help, read)?))
     }
 
-    pub(crate) fn claim(&self, submitter: Submitter, bytes: usize) -> Claim {
-        Claim { budget: self.envelopes.clone(), submitter, bytes }
+    pub(crate) fn claim(&self, submitter: Submitter, is_config: bool, bytes: usize) -> Claim {
+        let budget = if is_config { &self.configs } else { &self.envelopes };
+        Claim { budget: budget.clone(), submitter, bytes }
     }
 
     /// The budget of large messages to the orderer at this address.
@@ -176,12 +203,29 @@ mod tests {
         started.elapsed()
     }
 
+    #[test]
+    fn a_flood_on_many_channels_leaves_room_for_others_and_for_config_updates() {
+        let budgets = Budgets::new(&OrdererSettings::default());
+        let room = |sender: &str, channel: usize, is_config: bool, bytes: usize| {
+            let channel = ChannelId::new(&format!("c{channel}")).unwrap();
+            let sender = Holder::Organization(sender.into());
+            budgets
+                .claim(Submitter { channel, sender, is_forwarded: false }, is_config, bytes)
+                .now()
+        };
+        let unit = budgets.envelopes.total() / 10_000;
+        let flood = |channel| std::iter::from_fn(move || room("FloodMSP", channel, false, unit));
+        let _held = Vec::from_iter((0..20).flat_map(flood));
+        assert!(room("OtherMSP", 0, false, 800 * unit).is_some());
+        assert!(room("FloodMSP", 0, true, unit).is_some());
+    }
+
     #[tokio::test(start_paused = true)]
     async fn a_stuck_channel_delays_a_stream_once_until_it_moves_again() {
         let budget = Shares::new(100);
         let claim = |channel: &str, bytes: usize| {
             let channel = ChannelId::new(channel).unwrap();
-            let submitter = Submitter { channel, signer: Holder::signer(&[]), is_forwarded: false };
+            let submitter = Submitter { channel, sender: Holder::signer(&[]), is_forwarded: false };
             Claim { budget: budget.clone(), submitter, bytes }
         };
         let stuck = claim("stuck", 35);

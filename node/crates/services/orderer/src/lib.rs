@@ -18,6 +18,7 @@
 //! lists those of its decisions.
 
 mod administrators;
+mod allowance;
 pub mod answer;
 pub mod auth;
 mod board;

@@ -4,6 +4,7 @@
 use weft_ordering::consenters::Relation;
 use weft_ordering::msgprocessor::{self, Class, Rejection};
 use weft_protos::common::{Envelope, Status};
+use weft_rpc::budget::Holder;
 use weft_types::{EnvelopeError, ParsedEnvelope};
 
 use crate::chain::NO_ROOM;
@@ -65,10 +66,12 @@ pub async fn update(registrar: &Registrar, envelope: Envelope) -> Result<Channel
     if channel.status().relation == Relation::Follower {
         return Err(UpdateError::Follower);
     }
-    let checked = channel.check(parsed, Class::ConfigUpdate).map_err(|source| {
-        UpdateError::Rejected { channel: name.clone(), source: Box::new(source) }
-    })?;
-    let claim = channel.claim(&checked);
+    let checked =
+        channel.check(parsed, Class::ConfigUpdate).await.map_err(|source| match source {
+            Rejection::TooManyUpdates => UpdateError::Unavailable { reason: source.to_string() },
+            _ => UpdateError::Rejected { channel: name.clone(), source: Box::new(source) },
+        })?;
+    let claim = channel.claim(&checked, Holder::present(&checked.creator));
     let room = claim.soon().await.ok_or(UpdateError::Unavailable { reason: NO_ROOM.into() })?;
     match channel.submit(checked, room).get().await {
         (Status::Success, _) => Ok(info),

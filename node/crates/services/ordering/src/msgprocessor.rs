@@ -81,6 +81,9 @@ pub enum Rejection {
     /// The channel accepts no transactions in maintenance.
     #[error("normal transactions are rejected: maintenance mode")]
     Maintenance,
+    /// The sender's config updates have taken too much of this orderer's time.
+    #[error("this organization sends too many config updates; send it again in a minute")]
+    TooManyUpdates,
     /// The payload is empty.
     #[error("message payload is empty")]
     Empty,
@@ -187,7 +190,9 @@ impl Rejection {
     pub fn status(&self) -> Status {
         match self {
             Self::Forbidden(_) => Status::Forbidden,
-            Self::Maintenance | Self::OutOfService { .. } => Status::ServiceUnavailable,
+            Self::Maintenance | Self::OutOfService { .. } | Self::TooManyUpdates => {
+                Status::ServiceUnavailable
+            }
             // Fabric's gateway tries the next orderer unless the status is from 400 to 499.
             Self::Idemix { .. } => Status::NotImplemented,
             Self::Sign(_) => Status::InternalServerError,
@@ -325,6 +330,16 @@ impl<'a> Processor<'a> {
             |msp_id: &MspId| after.org_of(msp_id).is_some_and(|org| !org.endpoints.is_empty());
         let unreachable = after.consenters.iter().find(|one| !has_endpoints(&one.msp_id));
         unreachable.map_or(Ok(()), |one| Err(Rejection::NoEndpoints { msp_id: one.msp_id.clone() }))
+    }
+
+    /// The cheap part of [`Self::config_update`]: the filters, and the versions in the update.
+    ///
+    /// # Errors
+    /// [`Rejection`].
+    pub fn screen_update(&self, envelope: &ParsedEnvelope) -> Result<(), Rejection> {
+        self.filter(envelope)?;
+        let fits = self.bundle.check_versions(&envelope.to_envelope());
+        fits.map_err(|error| Rejection::Update(Box::new(error)))
     }
 
     /// Validates a config update and applies it: the filters, the update's own rules, the filters

@@ -38,7 +38,7 @@ use parking_lot::Mutex;
 use tonic::Status;
 use weft_settings::Limits;
 
-pub use crate::holder::Holder;
+pub use crate::holder::{Holder, note_companies};
 use weft_base::memory::{PROCESS, Size};
 use weft_base::shares::{Exhausted, Share};
 

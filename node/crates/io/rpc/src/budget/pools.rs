@@ -28,7 +28,8 @@ impl Pools {
     }
 
     pub(super) fn sized(organizations: Size, strangers: Size) -> Self {
-        Self { organizations: Shares::sized(organizations), strangers: Shares::sized(strangers) }
+        let organizations = Shares::sized(organizations).grouped(Holder::group);
+        Self { organizations, strangers: Shares::sized(strangers) }
     }
 
     /// The pool of a holder.

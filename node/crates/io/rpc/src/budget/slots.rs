@@ -43,7 +43,7 @@ impl Slots {
     #[must_use]
     pub fn new(what: &'static str, total: usize) -> Self {
         // A pool of one unit has no share for any holder.
-        let organizations = Shares::new(total.max(2));
+        let organizations = Shares::new(total.max(2)).grouped(Holder::group);
         let strangers = Shares::new(total.div_ceil(16).max(2));
         Self { what, total, organizations, strangers, refusals: Refusals::default() }
     }

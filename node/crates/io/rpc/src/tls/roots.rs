@@ -273,7 +273,7 @@ impl RootSet {
     }
 
     /// Whose share a client with this chain (leaf first) uses; `None` if no CA of the set has signed it.
-    /// More CAs bring an organization no more shares. A CA that several list has a share apart from
+    /// More CAs bring an organization no more shares. A CA that several companies list has a share apart from
     /// theirs, so that a copy of it does not put its clients into the copier's share.
     pub(crate) fn holder_of(
         &self,
@@ -288,8 +288,9 @@ impl RootSet {
             };
             owners.extend(listers.iter());
         }
-        if owners.len() < 2 {
-            return owners.pop_first().map(Holder::organization);
+        let holders = Vec::from_iter(owners.iter().copied().map(Holder::organization));
+        if holders.iter().all(|holder| holder.group() == holders[0].group()) {
+            return holders.into_iter().next();
         }
         let suite = Suite::P256Sha256;
         let names = owners.iter().map(|owner| suite.hash(owner.as_str().as_bytes()));

@@ -100,6 +100,22 @@ impl Bundle {
         Ok(Preview { config: Config { sequence, channel_group: Some(group) }, policies })
     }
 
+    /// Checks that the update in a CONFIG_UPDATE envelope is for this channel and these versions. It
+    /// verifies no signature.
+    ///
+    /// # Errors
+    /// As [`Self::propose`].
+    pub fn check_versions(&self, update: &Envelope) -> Result<(), UpdateError> {
+        let update: ConfigUpdate = decode("config update", update_of(update)?.config_update)
+            .map_err(|source| UpdateError::Decode { source })?;
+        self.check_channel(&update)?;
+        if expulsion::expels(self, &update) {
+            return Ok(());
+        }
+        let current = apply::elements(self.config())?;
+        apply::Delta::of(&current, &update)?.check(&current, |_, _| Ok(()))
+    }
+
     /// Checks the update in a CONFIG_UPDATE envelope and applies it. The signers' certificates must
     /// be valid at `at`; orderers pass the present.
     ///

@@ -27,7 +27,7 @@ use weft_types::{BlockNumber, ChannelId};
 use super::actor::{Actor, Clock};
 use super::published::Published;
 use super::queue::Queue;
-use crate::budgets::SMALL_MESSAGE_BYTES;
+use crate::budgets::{SMALL_MESSAGE_BYTES, Speaker};
 use crate::context::Context;
 
 /// Time for the actor to end after a request to stop.
@@ -216,19 +216,20 @@ impl Channel {
     }
 
     /// Queues a message of another consenter; drops it if the queue is full.
-    pub(crate) fn message(&self, from: NodeId, message: Bytes) {
+    pub(crate) fn message(&self, from: &Speaker, message: Bytes) {
         if !self.queue_message(from, message) {
             self.published.context.metrics.messages_dropped.inc();
         }
     }
 
     /// Queues a message within the orderer's budget; `false` if it finds no room.
-    fn queue_message(&self, from: NodeId, message: Bytes) -> bool {
+    fn queue_message(&self, from: &Speaker, message: Bytes) -> bool {
         if message.len() <= SMALL_MESSAGE_BYTES {
             return self.queue.message(from, message, None);
         }
         let budget = &self.published.context.budgets.incoming;
-        let share = budget.try_take(&(self.id().clone(), from), budget.fitted(message.len()));
+        let share =
+            budget.try_take(&(self.id().clone(), from.clone()), budget.fitted(message.len()));
         share.is_ok_and(|share| self.queue.message(from, message, Some(share)))
     }
 

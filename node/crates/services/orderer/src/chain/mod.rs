@@ -6,6 +6,7 @@
 //! | --- | --- |
 //! | `channel` | the channel as a whole: start, stop, and its published state |
 //! | `submit`, `forward` | envelopes on their way to the leader |
+//! | `accept` | envelopes that other consenters forward |
 //! | `queue` | the queues to the actor |
 //! | `actor` | running the core: inputs, effects, clocks |
 //! | `writer` | effects on the store; large blocks on another thread |
@@ -18,6 +19,7 @@
 //! contains every entry durably, blocks are written without a sync: after a crash the entries are
 //! delivered again.
 
+mod accept;
 mod actor;
 mod channel;
 mod forward;

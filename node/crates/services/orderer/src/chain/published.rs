@@ -141,6 +141,7 @@ impl Published {
     fn publish_roots(&self) {
         let mut roots = Vec::new();
         let bundle = self.bundle();
+        weft_rpc::budget::note_companies(weft_config::company::of_orderers(&bundle));
         for (owner, pem) in bundle.tls_cas() {
             match weft_rpc::tls::certificates_from_pem(pem, "the channel's configuration") {
                 Ok(cas) => roots.extend(cas.into_iter().map(|ca| (owner.clone(), ca))),

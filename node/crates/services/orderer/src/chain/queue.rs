@@ -13,7 +13,7 @@ use weft_settings::OrdererLimits;
 use weft_types::ChannelId;
 
 use crate::answer::Pending;
-use crate::budgets::Room;
+use crate::budgets::{Room, Speaker};
 
 /// Bytes of other consenters' messages that may wait for the actor; more are dropped, as by a network.
 /// Each consenter has a fair share, so that none can silence the others.
@@ -21,6 +21,8 @@ const MESSAGE_BYTES: usize = 256 << 20;
 /// A message counts at least and at most as many bytes: the first bounds their number, the second lets
 /// every message pass an empty queue.
 const MESSAGE_SIZE: (usize, usize) = (16 << 10, 32 << 20);
+/// Config envelopes that may wait. They have places of their own, which no transactions fill.
+const CONFIGS: usize = 256;
 /// Other requests to the actor that may wait.
 const CONTROLS: usize = 64;
 /// The refusal of an envelope that finds no room.
@@ -40,14 +42,14 @@ pub(super) struct Queued {
 }
 
 /// A large message's share of the budget of all channels.
-type MessageRoom = Share<(ChannelId, NodeId)>;
+type MessageRoom = Share<(ChannelId, Speaker)>;
 
 /// A message of another consenter. It counts only while it waits: an engine may keep its bytes until the
 /// next large message arrives, which would then find no room.
 pub(super) struct Received {
     pub from: NodeId,
     pub message: Bytes,
-    _share: Share<NodeId>,
+    _share: Share<Speaker>,
     _room: Option<MessageRoom>,
 }
 
@@ -67,25 +69,38 @@ pub(super) struct Inbox {
 /// The sending ends of the queues.
 pub(super) struct Queue {
     submits: mpsc::Sender<Queued>,
-    /// The number and the bytes of envelopes by organization, so that a flood shuts out no revocation.
-    places: Shares<Holder>,
-    bytes: Shares<Holder>,
+    transactions: Lane,
+    configs: Lane,
     messages: mpsc::Sender<Received>,
-    message_shares: Shares<NodeId>,
+    message_shares: Shares<Speaker>,
     reports: mpsc::Sender<u64>,
     commands: mpsc::Sender<(Command, oneshot::Sender<Outcome>)>,
     stops: mpsc::Sender<oneshot::Sender<()>>,
 }
 
+/// The number and the bytes of one kind of envelopes, by organization.
+struct Lane {
+    places: Shares<Holder>,
+    bytes: Shares<Holder>,
+}
+
+impl Lane {
+    /// One organization alone gets the whole of each limit.
+    fn new(places: usize, bytes: usize) -> Self {
+        let pool = |limit: usize| {
+            Shares::new(limit.saturating_add(limit.div_ceil(FACTOR))).grouped(Holder::group)
+        };
+        Self { places: pool(places), bytes: pool(bytes) }
+    }
+}
+
 impl Queue {
     /// The queues of a channel, and the sender of nodes that the links cannot reach.
     pub fn new(limits: &OrdererLimits) -> (Self, Inbox, mpsc::Sender<NodeId>) {
-        // One organization alone gets the whole of each limit.
-        let pool =
-            |limit: usize| Shares::<Holder>::new(limit.saturating_add(limit.div_ceil(FACTOR)));
-        let places = pool(limits.queue_length.max(1));
-        let bytes = pool(limits.queue_bytes);
-        let (submits, submits_out) = mpsc::channel(places.total());
+        let transactions = Lane::new(limits.queue_length.max(1), limits.queue_bytes);
+        let configs = Lane::new(CONFIGS, limits.queue_bytes);
+        let places = transactions.places.total() + configs.places.total();
+        let (submits, submits_out) = mpsc::channel(places);
         let (messages, messages_out) = mpsc::channel(MESSAGE_BYTES / MESSAGE_SIZE.0);
         let (stops, stops_out) = mpsc::channel(CONTROLS);
         let (commands, commands_out) = mpsc::channel(1);
@@ -99,20 +114,30 @@ impl Queue {
             commands: commands_out,
             stops: stops_out,
         };
-        let message_shares = Shares::new(MESSAGE_BYTES);
+        let message_shares = Shares::new(MESSAGE_BYTES).grouped(Speaker::group);
         (
-            Self { submits, places, bytes, messages, message_shares, reports, commands, stops },
+            Self {
+                submits,
+                transactions,
+                configs,
+                messages,
+                message_shares,
+                reports,
+                commands,
+                stops,
+            },
             inbox,
             unreachable,
         )
     }
 
     /// Queues a message of another consenter; `false` if its share of the queue is used up.
-    pub fn message(&self, from: NodeId, message: Bytes, room: Option<MessageRoom>) -> bool {
+    pub fn message(&self, from: &Speaker, message: Bytes, room: Option<MessageRoom>) -> bool {
         let (least, most) = MESSAGE_SIZE;
-        let share = self.message_shares.try_take(&from, message.len().clamp(least, most));
+        let share = self.message_shares.try_take(from, message.len().clamp(least, most));
         share.is_ok_and(|share| {
-            self.messages.try_send(Received { from, message, _share: share, _room: room }).is_ok()
+            let received = Received { from: from.node, message, _share: share, _room: room };
+            self.messages.try_send(received).is_ok()
         })
     }
 
@@ -148,11 +173,12 @@ impl Queue {
         waits: bool,
     ) -> Pending<Outcome> {
         let envelope: Bytes = envelope.encode_to_vec().into();
-        let Ok(share) = self.bytes.try_take(&room.signer, envelope.len()) else {
+        let lane = if config { &self.configs } else { &self.transactions };
+        let Ok(share) = lane.bytes.try_take(&room.sender, envelope.len()) else {
             return Pending::Ready(unavailable(NO_ROOM));
         };
         let is_full = || Pending::Ready(unavailable("too many envelopes wait to be ordered"));
-        let Ok(place) = self.places.try_take(&room.signer, 1) else { return is_full() };
+        let Ok(place) = lane.places.try_take(&room.sender, 1) else { return is_full() };
         let (reply, replied) = match config && waits {
             true => Some(oneshot::channel()).unzip(),
             false => (None, None),
@@ -190,13 +216,17 @@ mod tests {
     }
 
     fn room_of(msp_id: &str) -> Room {
-        let signer = Holder::Organization(msp_id.into());
+        let sender = Holder::Organization(msp_id.into());
         let submitter = Submitter {
             channel: ChannelId::new("supply").unwrap(),
-            signer: signer.clone(),
+            sender: sender.clone(),
             is_forwarded: false,
         };
-        Room { signer, _share: Shares::new(100).try_take(&submitter, 1).unwrap() }
+        Room { sender, _share: Shares::new(100).try_take(&submitter, 1).unwrap() }
+    }
+
+    fn speaker(node: NodeId) -> Speaker {
+        Speaker { node, owner: None }
     }
 
     async fn status(outcome: Pending<Outcome>) -> Status {
@@ -238,29 +268,43 @@ mod tests {
                 |msp_id| status(queue.submit(&envelope(size), room_of(msp_id), false, 1, true));
             while send("FloodMSP").await == Status::Success {}
             assert_eq!(send("OtherMSP").await, Status::Success, "{size} bytes");
+            while send("OtherMSP").await == Status::Success {}
+            let revocation = queue.submit(&envelope(size), room_of("OtherMSP"), true, 1, false);
+            assert_eq!(status(revocation).await, Status::Success, "{size} bytes");
         }
     }
 
     #[test]
     fn a_consenter_that_floods_the_queue_silences_no_other() {
         let (queue, mut inbox, _) = Queue::new(&OrdererLimits::default());
-        let floods = |from| (0..).take_while(|_| queue.message(from, Bytes::new(), None)).count();
+        let floods =
+            |from| (0..).take_while(|_| queue.message(&speaker(from), Bytes::new(), None)).count();
         let most = MESSAGE_BYTES / MESSAGE_SIZE.0;
         assert_eq!(floods(1), most * 4 / 5);
         for other in 2..10 {
-            assert!(queue.message(other, Bytes::from_static(&[0; 100]), None), "consenter {other}");
+            assert!(queue.message(&speaker(other), vec![0; 100].into(), None), "consenter {other}");
         }
         while inbox.messages.try_recv().is_ok() {}
         assert_eq!(floods(3), most * 4 / 5);
     }
 
     #[test]
+    fn a_company_with_many_consenters_silences_no_other() {
+        let (queue, _inbox, _) = Queue::new(&OrdererLimits::default());
+        let owner = Some(Holder::Organization("FloodMSP".into()));
+        for node in 1..10 {
+            while queue.message(&Speaker { node, owner: owner.clone() }, Bytes::new(), None) {}
+        }
+        assert!(queue.message(&speaker(10), vec![0; 1 << 20].into(), None));
+    }
+
+    #[test]
     fn a_message_that_an_engine_keeps_leaves_room_for_the_next() {
         let (queue, mut inbox, _) = Queue::new(&OrdererLimits::default());
         let budget = Shares::new(100);
-        let sender = (ChannelId::new("supply").unwrap(), 1);
+        let sender = (ChannelId::new("supply").unwrap(), speaker(1));
         let room = budget.try_take(&sender, 50).unwrap();
-        assert!(queue.message(1, Bytes::from_static(b"proposal"), Some(room)));
+        assert!(queue.message(&speaker(1), Bytes::from_static(b"proposal"), Some(room)));
         assert_eq!(budget.used(), 50);
         let kept = inbox.messages.try_recv().unwrap().message;
         assert_eq!((kept.len(), budget.used()), (8, 0));

@@ -24,6 +24,7 @@ use weft_rpc::listen::PeerInfo;
 
 use super::{Session, log_refusal};
 use crate::answer::{ANSWERS, Pending, in_order};
+use crate::budgets::Speaker;
 use crate::chain::Channel;
 use crate::registrar::Registrar;
 
@@ -127,7 +128,7 @@ impl KeyedSession {
         let channel = self.channel(&request.channel)?;
         let from = self.sender(&channel)?;
         channel.set_answers(from, self.answers_submits);
-        channel.message(from, request.payload);
+        channel.message(&Speaker { node: from, owner: None }, request.payload);
         Ok(())
     }
 
@@ -136,8 +137,8 @@ impl KeyedSession {
         self.sender(&channel)?;
         let name = request.channel;
         let envelope = request.payload.unwrap_or_default();
-        let sequence = Some(request.last_validation_seq);
-        let outcome = channel.accept(envelope, sequence, self.answers_submits);
+        let outcome =
+            channel.accept_trusted(envelope, request.last_validation_seq, self.answers_submits);
         if !self.answers_submits {
             log_refusal(&channel, outcome);
             return Ok(());

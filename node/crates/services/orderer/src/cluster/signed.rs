@@ -26,6 +26,7 @@ use weft_rpc::tls::TlsSession;
 
 use super::{Session, log_refusal};
 use crate::auth::{self, AuthError, LABEL};
+use crate::budgets::Speaker;
 use crate::chain::Channel;
 use crate::registrar::Registrar;
 
@@ -73,6 +74,7 @@ struct Sender {
     /// A weak reference, so that the stream does not keep a channel that this orderer leaves.
     channel: Weak<Channel>,
     id: NodeId,
+    owner: Holder,
     identity: Bytes,
     key: PublicKey,
 }
@@ -88,10 +90,13 @@ impl Session for SignedSession {
         };
         let channel = sender.channel()?;
         match request.payload {
-            Some(Payload::NodeConrequest(request)) => channel.message(sender.id, request.payload),
+            Some(Payload::NodeConrequest(request)) => {
+                let from = Speaker { node: sender.id, owner: Some(sender.owner.clone()) };
+                channel.message(&from, request.payload);
+            }
             Some(Payload::NodeTranrequest(request)) => {
-                let accepted = channel.accept(request.payload.unwrap_or_default(), None, false);
-                log_refusal(&channel, accepted);
+                let envelope = request.payload.unwrap_or_default();
+                log_refusal(&channel, channel.accept_untrusted(envelope, &sender.owner).await);
             }
             _ => return Err(Status::invalid_argument("a message or an envelope is required")),
         }
@@ -111,7 +116,7 @@ impl SignedSession {
             Status::unauthenticated("access denied")
         })?;
         if let Some(call) = &self.call {
-            call.own(&Holder::signer(&sender.identity))?;
+            call.own(&sender.owner)?;
         }
         Ok(sender)
     }
@@ -125,7 +130,8 @@ impl SignedSession {
         let identity = channel.identity_of(id).ok_or(AuthError::Sender(id))?;
         let key = auth::key_of(&identity).ok_or(AuthError::Sender(id))?;
         auth::verify(request, |context| self.tls.keying_material(LABEL, context), &key)?;
-        Ok(Sender { channel: Arc::downgrade(&channel), id, identity, key })
+        let owner = Holder::present(&identity);
+        Ok(Sender { channel: Arc::downgrade(&channel), id, owner, identity, key })
     }
 }
 
