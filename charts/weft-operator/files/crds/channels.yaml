@@ -211,6 +211,15 @@ spec:
                     maxItems: 100
                     minItems: 1
                     type: array
+                  tlsRootOwners:
+                    additionalProperties:
+                      items:
+                        type: string
+                      type: array
+                    description: |-
+                      By MSP id, the SHA-256 fingerprints of an organization's CAs in `tlsRoots`. Such a CA is trusted
+                      only for that organization's nodes, and any other for all nodes.
+                    type: object
                   tlsRoots:
                     description: The TLS CAs of those orderers, in PEM.
                     maxLength: 200000

@@ -35,7 +35,7 @@ struct Organization {
     admin: Option<Actor>,
 }
 
-/// Whose the CAs and the orderers elsewhere are, by the configs that are trusted.
+/// Whose the CAs and the orderers elsewhere are, by the invitation and the configs that are trusted.
 #[derive(Clone, Default)]
 struct Owners {
     /// By fingerprint.
@@ -74,7 +74,7 @@ impl Owners {
         }
     }
 
-    /// A CA that no config has is the owner's own choice, or an invitation's.
+    /// A CA that neither a config nor the invitation gives to anybody is the owner's own choice.
     fn vouches(&self, ca: &Certificate, owners: &[&MspId]) -> bool {
         let listers = self.of_cas.get(&ca.fingerprint());
         listers.is_none_or(|listers| owners.iter().any(|owner| listers.contains(*owner)))
@@ -212,7 +212,7 @@ impl Access {
         access
     }
 
-    /// Trusts an invitation's CAs for all nodes elsewhere. They may be later than any config here.
+    /// Trusts an invitation's CAs for their owners' nodes elsewhere. They may be later than any config here.
     #[must_use]
     pub fn trusting_invitation(
         &self,
@@ -220,7 +220,10 @@ impl Access {
         invitation: Option<&Invitation>,
     ) -> Access {
         let mut access = self.clone();
-        if let Some(Invitation { tls_roots, .. }) = invitation {
+        if let Some(Invitation { tls_roots, tls_root_owners, .. }) = invitation {
+            for (ca, owner) in tls_root_owners {
+                access.owners.of_cas.entry(*ca).or_default().insert(owner.clone());
+            }
             access.ask_as(ELSEWHERE, organization, tls_roots.clone());
             access.ask_as(PEERS_ELSEWHERE, organization, tls_roots.clone());
         }
@@ -489,6 +492,18 @@ mod tests {
             let orderer = access.elsewhere(address.clone(), rival.msp_id.clone());
             assert_eq!(access.roots(&orderer), [ca(&network.orderer_org)]);
             let peer = access.elsewhere_as(NodeKind::Peer, address.clone(), partner.msp_id.clone());
+            assert_eq!(access.roots(&peer), [ca(partner)]);
+
+            // No config has the rival's earlier CA any more.
+            let earlier = ca(&Org::new("RivalMSP"));
+            let invitation = Invitation {
+                genesis_hash: String::new(),
+                orderers: Vec::new(),
+                tls_root_owners: vec![(earlier.fingerprint(), rival.msp_id.clone())],
+                tls_roots: vec![earlier],
+            };
+            let access = access.trusting_invitation("own", Some(&invitation));
+            assert_eq!(access.roots(&orderer), [ca(&network.orderer_org)]);
             assert_eq!(access.roots(&peer), [ca(partner)]);
         }
     }

@@ -7,7 +7,7 @@ use std::str::FromStr;
 use bytes::Bytes;
 use weft_api::{CaSpec, ChannelSpec};
 use weft_config::Endpoint;
-use weft_crypto::{Certificate, sha256};
+use weft_crypto::{Certificate, Digest, sha256};
 use weft_protos::msp::FabricMspConfig;
 use weft_types::MspId;
 
@@ -124,6 +124,8 @@ pub struct Invitation {
     pub orderers: Vec<Endpoint>,
     /// Their TLS CAs.
     pub tls_roots: Vec<Certificate>,
+    /// The fingerprints of those CAs that vouch for one organization only, each with its id.
+    pub tls_root_owners: Vec<(Digest, MspId)>,
 }
 
 /// One decision of an owner.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use prost::Message;
-use weft_model::{self as model, Endorsement, Link, Program};
+use weft_model::{self as model, Endorsement, Link};
 use weft_msp::policy::dsl;
 use weft_package::host::FIXED_VARIABLES;
 use weft_package::{Connection, Label, Package, PackageError, PeerRoots};
@@ -70,11 +70,11 @@ pub fn label(name: &str, version: &str) -> Result<Label, PlanError> {
 /// # Errors
 /// As [`label`], and [`PlanError::Package`].
 pub fn package(chaincode: &model::Chaincode, address: &str) -> Result<PackageFile, PlanError> {
-    package_under(chaincode, address, "")
+    package_under(chaincode, address, "", PeerRoots::Organization)
 }
 
 /// As [`package`], for a program whose TLS certificate has the name `domain`, and not the host of its
-/// address.
+/// address, and is from one of `roots`.
 ///
 /// # Errors
 /// As [`package`].
@@ -82,21 +82,22 @@ pub fn package_under(
     chaincode: &model::Chaincode,
     address: &str,
     domain: &str,
+    roots: PeerRoots,
 ) -> Result<PackageFile, PlanError> {
     let label = label(&chaincode.name, &chaincode.version)?;
-    let connection = connection(chaincode, address, domain);
+    let connection = connection(chaincode, address, domain, roots);
     let bytes = Package::build_with_indexes(&label, &connection, &chaincode.indexes)
         .map_err(|source| package_error(chaincode, source))?;
     PackageFile::new(chaincode, bytes)
 }
 
-fn connection(chaincode: &model::Chaincode, address: &str, domain: &str) -> Connection {
+fn connection(
+    chaincode: &model::Chaincode,
+    address: &str,
+    domain: &str,
+    roots: PeerRoots,
+) -> Connection {
     let Link::Tls { root_cas } = &chaincode.link else { return Connection::plain(address) };
-    // The pods that all members share have the certificate of one of them.
-    let roots = match chaincode.program {
-        Program::Image(_) if chaincode.shared => PeerRoots::Network,
-        _ => PeerRoots::Organization,
-    };
     Connection {
         domain: domain.to_owned(),
         root_cert: root_cas.clone().unwrap_or_default(),
@@ -219,7 +220,7 @@ mod tests {
         model::Chaincode {
             name: "asset".to_owned(),
             version: version.to_owned(),
-            program: Program::Image("asset:1".to_owned()),
+            program: model::Program::Image("asset:1".to_owned()),
             link: Link::Plain,
             shared: false,
             env: Vec::new(),
@@ -259,7 +260,8 @@ mod tests {
     #[test]
     fn a_package_with_tls_names_the_roots_and_has_no_key() {
         let dialled = |chaincode: &model::Chaincode| {
-            let made = package_under(chaincode, "a:1", "contracts").unwrap();
+            let made =
+                package_under(chaincode, "a:1", "contracts", PeerRoots::Organization).unwrap();
             Package::parse(chaincode.package_suite, &made.bytes).unwrap().reach().unwrap()
         };
         let expected = |roots| {
@@ -269,10 +271,6 @@ mod tests {
         assert_eq!(dialled(&chaincode("1.0")), Reach::Dialled(Connection::plain("a:1")));
         let own = model::Chaincode { link: Link::Tls { root_cas: None }, ..chaincode("1.0") };
         assert_eq!(dialled(&own), expected(PeerRoots::Organization));
-        let shared = model::Chaincode { shared: true, ..own };
-        assert_eq!(dialled(&shared), expected(PeerRoots::Network));
-        let elsewhere = model::Chaincode { program: Program::Address("a:1".to_owned()), ..shared };
-        assert_eq!(dialled(&elsewhere), expected(PeerRoots::Organization));
     }
 
     #[test]

@@ -15,7 +15,7 @@ use weft_objects::resources::chaincode as build;
 use weft_objects::resources::labels::label_of;
 use weft_objects::resources::package::pod_options;
 use weft_objects::resources::tls_end::TlsEnd;
-use weft_package::PackageId;
+use weft_package::{PackageId, PeerRoots};
 use weft_plan::PlanError;
 use weft_plan::chaincode::{PackageFile, Packages, package, package_under};
 
@@ -90,7 +90,12 @@ pub(super) fn plan(
             let Some(end) = tls_end(context, subject, &program.organizations) else { continue };
             program.tls_end = Some(end);
         }
-        let package = match package_under(subject.model, &program.address(), &domain) {
+        // The pods that all members share have the certificate of the first that calls them.
+        let issuer =
+            callers(subject, &program.organizations).next().filter(|_| subject.model.shared);
+        let roots =
+            issuer.map_or(PeerRoots::Organization, |it| PeerRoots::Member(it.msp_id.to_string()));
+        let package = match package_under(subject.model, &program.address(), &domain, roots) {
             Ok(package) => package,
             Err(error) => return Ok(Err(invalid(&error))),
         };
@@ -204,10 +209,18 @@ fn describe(
     }
 }
 
-/// The TLS end for those of these organizations that run peers here. It has their peers' image.
-fn tls_end(context: &Context, subject: &Subject<'_>, organizations: &[String]) -> Option<TlsEnd> {
+/// Those of these organizations that run peers here.
+fn callers<'a>(
+    subject: &Subject<'a>,
+    organizations: &[String],
+) -> impl Iterator<Item = &'a Organization> {
     let calls = |one: &&Organization| one.peers > 0 && organizations.contains(&one.name);
-    let callers: Vec<_> = subject.network.organizations.iter().filter(calls).collect();
+    subject.network.organizations.iter().filter(calls)
+}
+
+/// The TLS end for these organizations' [`callers`]. It has their peers' image.
+fn tls_end(context: &Context, subject: &Subject<'_>, organizations: &[String]) -> Option<TlsEnd> {
+    let callers = Vec::from_iter(callers(subject, organizations));
     Some(TlsEnd {
         image: callers.first()?.node.image.as_ref().unwrap_or(&context.node_image).clone(),
         members: callers.iter().map(|one| Group::Organization(one.name.clone())).collect(),

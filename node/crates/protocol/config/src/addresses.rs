@@ -67,14 +67,25 @@ impl Bundle {
         cas.collect()
     }
 
-    /// The TLS CAs that vouch for the orderer at an address: its owners', or all ordering organizations'
-    /// if the config names no owner.
+    /// The organizations that vouch for the orderer at an address: its owners, or all ordering
+    /// organizations if the config names none.
+    #[must_use]
+    pub fn orderer_vouchers(&self, address: &Endpoint) -> Vec<&MspId> {
+        let owners = self.orderer_owners(address);
+        let orgs = self.orderer().into_iter().flat_map(|group| group.orgs.values());
+        let ids = orgs.map(|found| &found.org.msp_id);
+        ids.filter(|id| owners.is_empty() || owners.contains(id)).collect()
+    }
+
+    /// Their TLS CAs.
     #[must_use]
     pub fn orderer_tls_cas(&self, address: &Endpoint) -> Vec<&Bytes> {
-        let owners = self.orderer_owners(address);
-        let orders = |id: &MspId| self.orderer().is_some_and(|group| group.org_of(id).is_some());
-        let vouches = |id: &MspId| orders(id) && (owners.is_empty() || owners.contains(&id));
-        self.tls_cas().into_iter().filter(|(id, _)| vouches(id)).map(|(_, pem)| pem).collect()
+        let vouchers = self.orderer_vouchers(address);
+        self.tls_cas()
+            .into_iter()
+            .filter(|(id, _)| vouchers.contains(id))
+            .map(|(_, pem)| pem)
+            .collect()
     }
 
     fn bft_consenters(&self) -> &[BftConsenter] {

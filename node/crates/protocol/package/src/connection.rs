@@ -68,13 +68,13 @@ pub struct Connection {
 }
 
 /// Which of the CAs that a peer knows may have issued a contract's certificate.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum PeerRoots {
     /// Those of its own organization's contracts.
     Organization,
-    /// Those that it trusts for other nodes, which include the members of its channels.
-    Network,
+    /// Those that the member with this MSP id lists in the peer's channels, and those of its own files.
+    Member(String),
 }
 
 /// TLS settings to connect with.

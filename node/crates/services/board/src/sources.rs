@@ -7,6 +7,7 @@ use weft_config::Endpoint;
 use weft_config::endpoint::EndpointError;
 use weft_protos::board;
 use weft_rpc::tls::{CertificateDer, RootSet, certificates_from_pem};
+use weft_types::MspId;
 
 /// The most organizations that are asked.
 const MAX_ORGANIZATIONS: usize = 256;
@@ -28,19 +29,27 @@ pub struct Suggestion {
 pub struct SuggestedOrderer {
     /// `host:port`.
     pub address: String,
-    /// The TLS CAs of its organization.
+    /// Its organization.
+    pub owner: MspId,
+    /// The TLS CAs of that organization.
     pub roots: Vec<CertificateDer<'static>>,
 }
 
 impl Suggestion {
-    /// Reads a request's sources. A config may have CAs that TLS cannot use; they are left out.
+    /// Reads a request's sources. CAs that TLS cannot use are left out, and so is an organization
+    /// without a valid MSP id.
     pub(crate) fn read(sources: &board::Sources) -> Result<Self, EndpointError> {
         let mut orderers = Vec::new();
         for organization in sources.organizations.iter().take(MAX_ORGANIZATIONS) {
+            let Ok(owner) = MspId::new(&organization.msp_id) else { continue };
             let roots = roots_of(organization);
             for address in organization.endpoints.iter().take(MAX_PER_ORGANIZATION) {
                 let address = address.parse::<Endpoint>()?.to_string();
-                orderers.push(SuggestedOrderer { address, roots: roots.clone() });
+                orderers.push(SuggestedOrderer {
+                    address,
+                    owner: owner.clone(),
+                    roots: roots.clone(),
+                });
             }
         }
         Ok(Self { sequence: sources.sequence, orderers })
@@ -82,14 +91,18 @@ mod tests {
         assert_eq!((read.sequence, read.orderers.len()), (7, MAX_PER_ORGANIZATION + 1));
         assert!(read.orderers[0].roots.is_empty());
         let roots = vec![CertificateDer::from(ca.der().to_vec())];
-        let expected = SuggestedOrderer { address: "localhost:7050".to_owned(), roots };
+        let owner = MspId::new("OrdererMSP").unwrap();
+        let expected = SuggestedOrderer { address: "localhost:7050".to_owned(), owner, roots };
         assert_eq!(read.orderers.last(), Some(&expected));
     }
 
     #[test]
     fn an_address_needs_a_port() {
-        let source =
-            board::Source { endpoints: vec!["localhost".to_owned()], ..Default::default() };
+        let source = board::Source {
+            msp_id: "OrdererMSP".to_owned(),
+            endpoints: vec!["localhost".to_owned()],
+            tls_roots: Vec::new(),
+        };
         let error = Suggestion::read(&sources(vec![source])).unwrap_err();
         assert_eq!(error.text, "localhost");
     }

@@ -1,7 +1,8 @@
 //! The orderers of later configs than a channel's ledger has.
 //!
 //! The orderers of an old config may have left the channel, or changed their CAs. So until the ledger
-//! has reached a later config, its orderers are asked for blocks too, and their TLS CAs are trusted.
+//! has reached a later config, its orderers are asked for blocks too, and their TLS CAs are trusted for
+//! the nodes of the organizations that list them.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +11,7 @@ use weft_board::Suggestion;
 use weft_config::Bundle;
 use weft_ordering::pull::{self, Source};
 use weft_rpc::tls::{CertificateDer, ReloadingTls, certificates_from_pem};
-use weft_types::ChannelId;
+use weft_types::{ChannelId, MspId};
 
 /// The later orderers of all channels.
 pub struct LaterOrderers {
@@ -51,8 +52,8 @@ impl LaterOrderers {
         let mut sources = Vec::new();
         let mut roots = Vec::new();
         for orderer in suggestion.orderers {
-            sources.push(Source { address: orderer.address });
-            roots.extend(orderer.roots);
+            roots.extend(orderer.roots.into_iter().map(|ca| (orderer.owner.clone(), ca)));
+            sources.push(Source { address: orderer.address, owners: vec![orderer.owner] });
         }
         let later = Later { sequence: suggestion.sequence, sources };
         self.set(channel, Origin::Suggested, later, roots);
@@ -60,11 +61,12 @@ impl LaterOrderers {
 
     /// Takes the orderers of a config that the ledger will reach.
     pub(crate) fn learn(&self, config: &Bundle) {
-        let orgs = config.orderer().into_iter().flat_map(|group| group.orgs.values());
-        let pems = orgs.flat_map(|found| {
-            found.org.tls_root_certs().iter().chain(found.org.tls_intermediate_certs())
+        let orders = |id: &MspId| config.orderer().is_some_and(|group| group.org_of(id).is_some());
+        let pems = config.tls_cas().into_iter().filter(|(owner, _)| orders(owner));
+        let roots = pems.flat_map(|(owner, pem)| {
+            let cas = certificates_from_pem(pem, "a config").unwrap_or_default();
+            cas.into_iter().map(|ca| (owner.clone(), ca))
         });
-        let roots = pems.flat_map(|pem| certificates_from_pem(pem, "a config").unwrap_or_default());
         let later = Later { sequence: config.sequence(), sources: pull::sources("", config) };
         self.set(config.channel_id(), Origin::Verified, later, roots.collect());
     }
@@ -103,7 +105,7 @@ impl LaterOrderers {
         channel: &ChannelId,
         origin: Origin,
         later: Later,
-        roots: Vec<CertificateDer<'static>>,
+        roots: Vec<(MspId, CertificateDer<'static>)>,
     ) {
         let mut channels = self.channels.lock();
         let known = channels.entry(channel.clone()).or_default();
@@ -116,9 +118,9 @@ impl LaterOrderers {
         let name = root_source(channel, origin);
         if origin == Origin::Verified {
             // A consenter that returns gets its missing entries from the leader, which calls it.
-            self.tls.client_roots().set(&name, roots.clone());
+            self.tls.client_roots().set_owned(&name, roots.clone());
         }
-        self.tls.server_roots().set(&name, roots);
+        self.tls.server_roots().set_owned(&name, roots);
     }
 
     fn distrust(&self, channel: &ChannelId, origin: Origin) {
@@ -148,9 +150,10 @@ mod tests {
         let config = Network::new(1, 1).bundle("supply");
         let channel = config.channel_id();
         let addresses = || Vec::from_iter(later.sources(channel).into_iter().map(|it| it.address));
-        let ca = Org::new("LaterMSP").tls_ca.certificate().der().to_vec();
+        let Org { msp_id: owner, tls_ca, .. } = Org::new("LaterMSP");
+        let ca = tls_ca.certificate().der().to_vec();
         let address = "localhost:8050".to_owned();
-        let orderers = vec![SuggestedOrderer { address, roots: vec![ca.into()] }];
+        let orderers = vec![SuggestedOrderer { address, owner, roots: vec![ca.into()] }];
         let suggestion = Suggestion { sequence: 3, orderers };
 
         later.learn(&config);

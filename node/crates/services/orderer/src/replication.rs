@@ -206,7 +206,7 @@ impl Work {
         let mut seek = Seek::range(start, stop, behavior);
         seek.error_response = SeekErrorResponse::BestEffort;
         let opening = async {
-            let endpoint = endpoint_of(self.pull.bundle(), source);
+            let endpoint = endpoint_of(source);
             let connected = self.context.pool.connector().connect_for_blocks(&endpoint).await;
             let (transport, inflow) = connected.map_err(PullError::Connect)?;
             Ok((request(&self.context, self.pull.channel(), transport, seek).await?, inflow))
@@ -246,15 +246,8 @@ fn block_of(response: Option<DeliverResponse>) -> Result<Block, PullError> {
     }
 }
 
-/// Only the CAs of its own organization vouch for a source that the config names.
-fn endpoint_of(bundle: &Bundle, source: &Source) -> Endpoint {
-    let address = source.address.parse::<weft_config::Endpoint>().ok();
-    let owners = address.map(|address| bundle.orderer_owners(&address)).unwrap_or_default();
-    let roots = match owners.is_empty() {
-        true => Roots::Node,
-        false => Roots::Of(owners.into_iter().cloned().collect()),
-    };
-    let tls = EndpointTls { roots, ..EndpointTls::default() };
+fn endpoint_of(source: &Source) -> Endpoint {
+    let tls = EndpointTls { roots: Roots::Of(source.owners.clone()), ..EndpointTls::default() };
     Endpoint { address: source.address.clone(), tls: Some(tls) }
 }
 
@@ -264,7 +257,7 @@ async fn open(
     source: &Source,
     seek: Seek,
 ) -> Result<Streaming<DeliverResponse>, PullError> {
-    let transport = context.pool.get(&endpoint_of(bundle, source)).map_err(PullError::Connect)?;
+    let transport = context.pool.get(&endpoint_of(source)).map_err(PullError::Connect)?;
     request(context, bundle.channel_id(), transport, seek).await
 }
 

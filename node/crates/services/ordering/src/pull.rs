@@ -5,12 +5,12 @@ use std::cmp::Reverse;
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use weft_config::Bundle;
 use weft_config::block::{self as config_block, BlockError};
+use weft_config::{Bundle, Endpoint};
 use weft_msp::ValidAt;
 use weft_protos::common::Block;
 use weft_types::block::{self, BlockError as LinkError};
-use weft_types::{BlockNumber, ChannelId};
+use weft_types::{BlockNumber, ChannelId, MspId};
 
 use crate::{consenters, protocol};
 
@@ -19,6 +19,17 @@ use crate::{consenters, protocol};
 pub struct Source {
     /// `host:port`.
     pub address: String,
+    /// The organizations whose TLS CAs vouch for it.
+    pub owners: Vec<MspId>,
+}
+
+impl Source {
+    /// The orderer at an address of this config.
+    #[must_use]
+    pub fn at(bundle: &Bundle, address: &Endpoint) -> Self {
+        let owners = bundle.orderer_vouchers(address).into_iter().cloned().collect();
+        Self { address: address.to_string(), owners }
+    }
 }
 
 /// Why another orderer's block is refused.
@@ -137,8 +148,8 @@ impl Pull {
     /// Whether to wait at a source for blocks that it does not have yet. Only consenters are sure to get
     /// them: two followers could wait for each other.
     pub fn waits_at(&self, source: &Source) -> bool {
-        let consenters = consenter_addresses(self.bundle());
-        consenters.is_empty() || consenters.contains(&source.address)
+        let consenters = consenter_sources(self.bundle());
+        consenters.is_empty() || consenters.iter().any(|one| one.address == source.address)
     }
 
     /// The channel.
@@ -168,8 +179,7 @@ impl Pull {
 
     /// The other consenters, whose copies of the genesis block [`Self::take_genesis`] compares.
     pub fn consenters(&self) -> Vec<Source> {
-        let addresses = consenter_addresses(&self.trusted).into_iter();
-        addresses.filter(|address| *address != self.own).map(|address| Source { address }).collect()
+        consenter_sources(&self.trusted).into_iter().filter(|one| one.address != self.own).collect()
     }
 
     /// Begins the chain with the genesis block that most consenters show; `None` if no copy is one. The
@@ -264,22 +274,28 @@ pub fn sources(own: &str, bundle: &Bundle) -> Vec<Source> {
     sources_after(&[], own, bundle)
 }
 
-/// The `later` sources, and then the other [`sources`].
+/// The `later` sources, and then the other [`sources`]. An address that several name keeps all their
+/// owners, so that no organization cuts another's orderer off by listing it.
 pub fn sources_after(later: &[Source], own: &str, bundle: &Bundle) -> Vec<Source> {
-    let later = later.iter().map(|source| source.address.clone());
-    let endpoints = bundle.dialled_endpoints().into_iter().map(|(_, at)| at.to_string());
-    let mut addresses: Vec<String> = Vec::new();
-    for address in later.chain(consenter_addresses(bundle)).chain(endpoints) {
-        if address != own && !addresses.contains(&address) {
-            addresses.push(address);
+    let listed = bundle.dialled_endpoints().into_iter().map(|(_, at)| Source::at(bundle, at));
+    let all = later.iter().cloned().chain(consenter_sources(bundle)).chain(listed);
+    let mut sources: Vec<Source> = Vec::new();
+    for source in all.filter(|source| source.address != own) {
+        match sources.iter_mut().find(|known| known.address == source.address) {
+            Some(known) => {
+                known.owners.extend(source.owners);
+                known.owners.sort_unstable();
+                known.owners.dedup();
+            }
+            None => sources.push(source),
         }
     }
-    addresses.into_iter().map(|address| Source { address }).collect()
+    sources
 }
 
-fn consenter_addresses(bundle: &Bundle) -> Vec<String> {
+fn consenter_sources(bundle: &Bundle) -> Vec<Source> {
     let links = consenters::listed(bundle).into_iter().filter_map(|consenter| consenter.link);
-    links.map(|link| link.endpoint.to_string()).collect()
+    links.map(|link| Source::at(bundle, &link.endpoint)).collect()
 }
 
 #[cfg(test)]
@@ -391,7 +407,8 @@ mod tests {
     fn every_round_asks_all_other_orderers() {
         let network = Network::new(1, 3);
         let source = |number: usize| {
-            Next::Ask(Source { address: network.orderers[number].endpoint.to_string() })
+            let address = network.orderers[number].endpoint.to_string();
+            Next::Ask(Source { address, owners: vec![network.orderer_org.msp_id.clone()] })
         };
         let mut pull = pull(&network, Some(1));
         assert_eq!([pull.next_step(), pull.next_step()], [source(1), source(2)]);
@@ -404,7 +421,8 @@ mod tests {
     #[test]
     fn later_orderers_are_asked_first_and_only_consenters_are_waited_for() {
         let network = Network::new(1, 2);
-        let source = |address: String| Source { address };
+        let source =
+            |address: String| Source { address, owners: vec![network.orderer_org.msp_id.clone()] };
         let own = source(network.orderers[0].endpoint.to_string());
         let consenter = source(network.orderers[1].endpoint.to_string());
         let newcomer = source("localhost:7050".to_owned());
@@ -415,6 +433,16 @@ mod tests {
         assert_eq!(pull.next_step(), Next::Rest { grew: false });
         assert!(pull.waits_at(&consenter));
         assert!(!pull.waits_at(&newcomer));
+    }
+
+    #[test]
+    fn a_later_claim_on_an_address_does_not_displace_its_owner() {
+        let network = Network::new(1, 1);
+        let rival = MspId::new("RivalMSP").unwrap();
+        let address = network.orderers[0].endpoint.to_string();
+        let claim = Source { address, owners: vec![rival.clone()] };
+        let sources = sources_after(&[claim], "", &network.bundle("supply"));
+        assert_eq!(sources[0].owners, [network.orderer_org.msp_id.clone(), rival]);
     }
 
     #[test]

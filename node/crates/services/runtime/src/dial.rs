@@ -228,7 +228,7 @@ impl Service {
 
     /// Opens a stream to one instance.
     async fn open(&self, address: SocketAddr) -> Result<Opened, LaunchError> {
-        let channel = match self.target.peer_tls {
+        let channel = match &self.target.peer_tls {
             Some(roots) => self.connect_as_peer(address, roots).await?,
             None => self.connect_as_packaged(address).await?,
         };
@@ -241,7 +241,7 @@ impl Service {
     async fn connect_as_peer(
         &self,
         address: SocketAddr,
-        roots: PeerRoots,
+        roots: &PeerRoots,
     ) -> Result<Channel, LaunchError> {
         let options = ConnectOptions {
             dial_timeout: self.target.dial_timeout(),
@@ -250,7 +250,7 @@ impl Service {
         };
         let tls = self.shared.peer_tls.get().ok_or(LaunchError::NoPeerTls)?;
         let connector = tls.connector(&self.target, roots, options).map_err(LaunchError::Roots)?;
-        let opened = connector.connection(&peer_tls::instance(address, &self.target.domain)).await;
+        let opened = connector.connection(&peer_tls::instance(address, &self.target)).await;
         Ok(opened.map_err(|error| self.unreachable(report(&error)))?.channel())
     }
 

@@ -2,8 +2,9 @@
 
 use std::net::SocketAddr;
 
-use weft_rpc::connect::{ConnectOptions, Connector, Endpoint, EndpointTls};
+use weft_rpc::connect::{ConnectOptions, Connector, Endpoint, EndpointTls, Roots};
 use weft_rpc::tls::{ReloadingTls, RootSet, TlsError, certificates_from_pem};
+use weft_types::MspId;
 
 use crate::package::{Connection, PeerRoots};
 
@@ -21,12 +22,12 @@ impl PeerTls {
     pub(crate) fn connector(
         &self,
         target: &Connection,
-        roots: PeerRoots,
+        roots: &PeerRoots,
         options: ConnectOptions,
     ) -> Result<Connector, TlsError> {
         let roots = match (target.root_cert.trim(), roots) {
             ("", PeerRoots::Organization) => self.contract_roots.clone(),
-            ("", PeerRoots::Network) => self.node.server_roots().clone(),
+            ("", PeerRoots::Member(_)) => self.node.server_roots().clone(),
             (pem, _) => RootSet::fixed(certificates_from_pem(pem.as_bytes(), "root_cert")?)?,
         };
         let tls = ReloadingTls::from_parts(self.node.identity(), roots, RootSet::new());
@@ -34,8 +35,13 @@ impl PeerTls {
     }
 }
 
-/// An instance of a service, whose certificate must have the name `domain`.
-pub(crate) fn instance(address: SocketAddr, domain: &str) -> Endpoint {
-    let tls = EndpointTls { server_name: Some(domain.to_owned()), ..EndpointTls::default() };
+/// An instance of a package's service, whose certificate must have the package's name.
+pub(crate) fn instance(address: SocketAddr, target: &Connection) -> Endpoint {
+    let roots = match &target.peer_tls {
+        Some(PeerRoots::Member(id)) => Roots::Of(Vec::from_iter(MspId::new(id))),
+        Some(PeerRoots::Organization) | None => Roots::Node,
+    };
+    let server_name = Some(target.domain.clone());
+    let tls = EndpointTls { server_name, roots, ..EndpointTls::default() };
     Endpoint { address: address.to_string(), tls: Some(tls) }
 }

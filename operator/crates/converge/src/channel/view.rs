@@ -63,10 +63,10 @@ impl<'a> View<'a> {
         }
         let mut nodes = [input.orderers, input.peers].concat();
         nodes.retain(|node| node.organization != ELSEWHERE);
-        let roots =
-            input.desired.sharing.invitation.iter().flat_map(|invitation| &invitation.tls_roots);
-        let access =
-            access.asking_elsewhere(input.ordering, roots.cloned().collect()).for_one_turn();
+        let access = access
+            .asking_elsewhere(input.ordering, Vec::new())
+            .trusting_invitation(input.ordering, input.desired.sharing.invitation.as_ref())
+            .for_one_turn();
         let seen = observe_channel(&access, &nodes, id).await;
         let genesis_hash = hash_of(input.genesis);
         let peers_genesis = first_blocks(&access, input.peers, &seen, id).await;

@@ -331,7 +331,8 @@ async fn ask_as_peer(
     let root_of = |org: &Org| org.tls_ca.certificate().der().to_vec().into();
     let client = own.tls("peer0", &[]);
     let identity = TlsIdentity::from_pem(&client.cert_pem(), client.key_pem().as_bytes(), "peer0");
-    let members = RootSet::fixed(vec![root_of(own), root_of(partner)]).unwrap();
+    let members = RootSet::new();
+    members.set_owned("channel", [own, partner].map(|it| (it.msp_id.clone(), root_of(it))).into());
     let mut peer = Peer::new(config());
     peer.runtime.dial_with(PeerTls {
         node: ReloadingTls::from_parts(identity.ok(), members, RootSet::new()),
@@ -356,7 +357,8 @@ async fn ask_as_peer(
 
 #[tokio::test]
 async fn a_peer_shows_its_own_certificate_and_trusts_only_the_named_cas() {
-    use PeerRoots::{Network, Organization};
+    use PeerRoots::Organization;
+    let of = |org: &Org| PeerRoots::Member(org.msp_id.to_string());
     let [own, partner, stranger] = &["Org1MSP", "Org2MSP", "Org9MSP"].map(Org::new);
     let by = |issuer| [own, partner, issuer];
     let pin = |connection: &mut Connection| {
@@ -364,15 +366,16 @@ async fn a_peer_shows_its_own_certificate_and_trusts_only_the_named_cas() {
     };
     let rename = |connection: &mut Connection| connection.domain = "other.example.com".into();
     assert_eq!(ask_as_peer(by(own), Organization, |_| {}).await.unwrap(), "1");
-    assert_eq!(ask_as_peer(by(partner), Network, |_| {}).await.unwrap(), "1");
+    assert_eq!(ask_as_peer(by(partner), of(partner), |_| {}).await.unwrap(), "1");
     assert_eq!(ask_as_peer(by(stranger), Organization, pin).await.unwrap(), "1");
     let refusals = tokio::join!(
         ask_as_peer(by(partner), Organization, |_| {}),
-        ask_as_peer(by(stranger), Network, |_| {}),
+        ask_as_peer(by(partner), of(own), |_| {}),
+        ask_as_peer(by(stranger), of(stranger), |_| {}),
         ask_as_peer(by(own), Organization, pin),
         ask_as_peer(by(own), Organization, rename),
     );
-    for refusal in <[_; 4]>::from(refusals) {
+    for refusal in <[_; 5]>::from(refusals) {
         assert!(refusal.unwrap_err().contains("failed to connect to the chaincode server"));
     }
 }
