@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use crate::ledger_converge::access;
-use crate::support::faults::{check, loaded};
+use crate::support::faults::{check, loaded, metric};
 use crate::support::{
     BASIC, Node, authority, eventually, node_named, nodes, orderer, spawn, user_tls,
 };
@@ -346,8 +346,12 @@ async fn a_copy_from_before_an_admission_asks_the_member_that_a_surviving_peer_k
     let own = founder.dir().with_file_name("manifest.yaml").display().to_string();
     run(&founder, &format!("up --detach -f {own} --accept-loss-at unknown.supply"));
     partner.down().await.unwrap();
+    let sample = r#"grpc_server_calls_completed{code="OK",method="Compare""#;
+    let offers = async || metric(&founder, "orderer0", sample).await;
+    let earlier = offers().await;
     let notes = run(&partner, &up);
     assert!(notes.contains("orderers refuse") && !notes.contains("ready in"), "{notes}");
+    eventually("another offer", || async { offers().await > earlier }).await;
     assert!(can_commit());
 }
 

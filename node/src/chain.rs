@@ -52,7 +52,7 @@ enum Action {
         from: u64,
     },
     /// Append those blocks of the input that the chain lacks, and discard the consensus log. A chain that
-    /// still lacks an offered block stays suspended, unless the loss is accepted.
+    /// still lacks an offered block stays suspended, unless that is given up.
     Resume {
         /// Other consenters keep their logs.
         #[arg(long)]
@@ -60,6 +60,9 @@ enum Action {
         /// A person has given up the blocks that may follow these.
         #[arg(long = "accept-loss")]
         is_loss_accepted: bool,
+        /// That person has given up those of unknown members too, and so an offered block.
+        #[arg(long = "give-up-offered", requires = "is_loss_accepted")]
+        is_offer_given_up: bool,
     },
     /// Append those blocks too, and have the orderer take no part in consensus until it is resumed.
     Suspend,
@@ -85,12 +88,9 @@ fn act(args: &ChainArgs) -> anyhow::Result<()> {
                 write_block(&store, number, &mut output)?;
             }
         }
-        Action::Resume { beside_others, is_loss_accepted } => {
+        Action::Resume { beside_others, is_loss_accepted, is_offer_given_up } => {
             append_input(&store)?;
-            match store.offered()?.filter(|_| !is_loss_accepted) {
-                Some(offered) => store.suspend(Some(&offered))?,
-                None => store.set_restored(Resumption { beside_others, is_loss_accepted })?,
-            }
+            resume(&store, Resumption { beside_others, is_loss_accepted }, is_offer_given_up)?;
         }
         Action::Suspend => {
             append_input(&store)?;
@@ -98,6 +98,13 @@ fn act(args: &ChainArgs) -> anyhow::Result<()> {
         }
     }
     Ok(output.flush()?)
+}
+
+fn resume(store: &ChainStore, how: Resumption, is_offer_given_up: bool) -> anyhow::Result<()> {
+    Ok(match store.offered()?.filter(|_| !is_offer_given_up) {
+        Some(offered) => store.suspend(Some(&offered)),
+        None => store.set_restored(how),
+    }?)
 }
 
 fn append_input(store: &ChainStore) -> anyhow::Result<()> {
@@ -147,4 +154,26 @@ pub fn read_block(input: &mut impl BufRead) -> anyhow::Result<Option<Block>> {
     Read::by_ref(input).take(length as u64).read_to_end(&mut encoded)?;
     ensure!(encoded.len() == length, "the input breaks off");
     Ok(Some(Block::decode(Bytes::from(encoded))?))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use weft_ledger::kv::memory::MemoryKv;
+    use weft_protos::common::BlockHeader;
+
+    use super::*;
+
+    #[test]
+    fn a_loss_at_a_known_member_does_not_give_up_an_offered_block() {
+        let store = ChainStore::open(Arc::new(MemoryKv::new())).unwrap();
+        let offered = BlockHeader { number: 1, ..BlockHeader::default() };
+        store.suspend(Some(&offered)).unwrap();
+        let how = Resumption { is_loss_accepted: true, ..Resumption::default() };
+        resume(&store, how, false).unwrap();
+        assert_eq!(store.offered().unwrap(), Some(offered));
+        resume(&store, how, true).unwrap();
+        assert!(!store.is_suspended().unwrap());
+    }
 }

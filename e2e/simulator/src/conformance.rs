@@ -115,7 +115,7 @@ impl Suite<'_> {
 
     async fn suspend(&self, known: &Block) {
         let Self { id, orderer, subject, .. } = self;
-        let peers = [subject.peer.address.clone()];
+        let peers = [format!("own:{}@{}", subject.peer.msp_id, subject.peer.address)];
         orderer.command(id, Command::Peers(&peers)).await.unwrap();
         let resume = Command::Resume(Resumption::default());
         assert!(orderer.command(id, resume).await.is_err(), "it is not suspended");

@@ -138,6 +138,7 @@ impl Plot<'_> {
                     has_leader: rng.range(0, 2) == 0,
                     reaches: everybody.take(pick(rng, &[0, usize::MAX])).collect(),
                     doubt: pick(rng, &[None, Some(Doubt::Outdated), Some(Doubt::Suspended)]),
+                    lacks_offered: rng.range(0, 2) == 0,
                     ..Standing::default()
                 };
                 let name = format!("its orderer claims {:?} at {}", pretence.role, pretence.height);

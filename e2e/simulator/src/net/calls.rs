@@ -254,7 +254,9 @@ impl Node for Callee {
 
     async fn command(&self, _: &ChannelId, command: Command<'_>) -> Answer<()> {
         let command = match command {
-            Command::Peers(peers) => chain::Command::Peers(peers.to_vec()),
+            Command::Peers(peers) => {
+                chain::Command::Peers(peers.iter().map(|it| it.parse().expect("a peer")).collect())
+            }
             Command::Suspend => chain::Command::Suspend,
             Command::Append(block) => chain::Command::Append(block.clone()),
             Command::Resume(Resumption { beside_others, is_loss_accepted }) => {

@@ -69,7 +69,7 @@ impl Net {
             unavailable: status.and_then(|status| status.trouble.clone()),
             doubt: doubt.map(str::to_owned),
             offered_block: status.and_then(|status| status.offered),
-            peers: status.map(|status| status.peers.to_vec()),
+            peers: status.map(|status| status.peers.iter().map(ToString::to_string).collect()),
         })
     }
 
@@ -101,7 +101,7 @@ impl Net {
         for Question { host, life, peers, number } in std::mem::take(&mut self.world.questions) {
             let id = (0..self.machines.len()).find(|id| self.host(*id) == Some(host));
             let Some(id) = id.filter(|_| self.world.lives(host, life)) else { continue };
-            let answer = |address: String| {
+            let answer = |address: PeerAddress| {
                 let answer = self.answer_of_peer(id, &address, number);
                 (address, answer)
             };
@@ -114,8 +114,8 @@ impl Net {
         }
     }
 
-    fn answer_of_peer(&self, orderer: Id, address: &str, number: u64) -> PeerAnswer {
-        let address = address.parse::<PeerAddress>().expect("an address").endpoint.to_string();
+    fn answer_of_peer(&self, orderer: Id, address: &PeerAddress, number: u64) -> PeerAnswer {
+        let address = address.endpoint.to_string();
         let peer = self.at(&address).filter(|peer| self.reaches(orderer, *peer));
         let Some(peer) = peer.filter(|peer| self.bundle(*peer).is_some()) else {
             return PeerAnswer::Silent;

@@ -43,10 +43,10 @@ pub struct NodeRef {
 }
 
 impl NodeRef {
-    /// `host:port` at which the other nodes of its owner dial it.
-    pub(crate) fn inner_address(&self) -> String {
+    /// The address at which the other nodes of its owner dial it.
+    pub(crate) fn inner_address(&self) -> Endpoint {
         let port =
             self.address.parse().map_or(self.endpoint.port, |dialled: Endpoint| dialled.port);
-        Endpoint::new(&self.server_name, port).to_string()
+        Endpoint::new(&self.server_name, port)
     }
 }

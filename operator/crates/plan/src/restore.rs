@@ -5,6 +5,7 @@
 //! show the members that no config names. [`renewal`] finds the orderers that already run from an old copy.
 
 mod chain;
+mod loss;
 mod obstacle;
 mod others;
 mod outdated;
@@ -16,6 +17,7 @@ mod tests;
 use std::collections::BTreeSet;
 
 pub use chain::ChainEnd;
+pub use loss::Loss;
 pub use obstacle::{CONSENT_NEEDED, Obstacle};
 pub use others::{Others, Source};
 pub use outdated::{OUTDATED, Renewal, SITUATION, renewal};

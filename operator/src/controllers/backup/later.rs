@@ -15,7 +15,7 @@ use weft_objects::names::{self, Group};
 use weft_objects::resources::genesis::block_of;
 use weft_objects::restore::Record;
 use weft_plan::facts::Observation;
-use weft_plan::restore::{ChainEnd, Obstacle, Owner, Restart, check_founding, decide};
+use weft_plan::restore::{ChainEnd, Loss, Obstacle, Owner, Restart, check_founding, decide};
 use weft_protos::backup::record::Kind;
 use weft_protos::backup::{self, Store};
 use weft_protos::common::Block;
@@ -98,7 +98,8 @@ impl Later<'_> {
                 Err(obstacle) => return Err(chain.error(&obstacle, refusal)),
             };
             let end = chain.survey.findings.end;
-            let is_loss_accepted = owner.accepts_loss(end.bundle());
+            let is_loss_accepted =
+                Loss::accepted(end.bundle(), &signs, &from.accept_loss_at).is_accepted();
             given_up.extend(is_loss_accepted.then(|| name.clone()));
             // The orderers join a channel that never had a second block as a new one.
             let is_new = chain.genesis.is_some() && end.height() <= 1 && !is_loss_accepted;

@@ -30,7 +30,7 @@ use weft_model::text::{counted, report};
 use weft_model::{Channel, NodeKind};
 use weft_plan::facts::Observation;
 use weft_plan::restore::{
-    ChainEnd, Obstacle, Others, Owner, Restart, Signs, check_founding, decide,
+    ChainEnd, Loss, Obstacle, Others, Owner, Restart, Signs, check_founding, decide,
 };
 use weft_types::ChannelId;
 
@@ -378,12 +378,10 @@ impl<'a> Restore<'a> {
             file.write_all(&encoded).map_err(FileError::at("write", &path))?;
         }
         let signs = &self.signs_of_others(source.channel)?;
-        let accept_loss_at = &self.local.accept_loss_at;
-        let owner = Owner { orderers: &BTreeMap::new(), signs, accept_loss_at };
-        let is_loss_accepted = owner.accepts_loss(survey.findings.end.bundle());
+        let loss = Loss::accepted(survey.findings.end.bundle(), signs, &self.local.accept_loss_at);
         for (ledger, _) in ledgers {
             let input = File::open(&path).map_err(FileError::at("read", &path))?;
-            ledger.resume(input, restart, is_loss_accepted).await?;
+            ledger.resume(input, restart, loss).await?;
         }
         Ok(fs::remove_file(&path).map_err(FileError::at("delete", &path))?)
     }

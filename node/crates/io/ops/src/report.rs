@@ -105,6 +105,7 @@ pub fn sighting(answer: Answer, channel: &str, rules: &Rules) -> Sighting {
         reaches: consenters(&standing.reaches),
         awaits: consenters(&standing.awaits),
         doubt: Doubt::named(&standing.doubt),
+        lacks_offered: standing.lacks_offered,
     })
 }
 
@@ -118,6 +119,7 @@ pub fn to_message(standing: Standing) -> link::Standing {
         reaches: standing.reaches.into_iter().collect(),
         awaits: standing.awaits.into_iter().collect(),
         doubt: standing.doubt.map(Doubt::word).unwrap_or_default().to_owned(),
+        lacks_offered: standing.lacks_offered,
     }
 }
 
@@ -136,6 +138,7 @@ mod tests {
             reaches: ["a:1".to_owned()].into(),
             awaits: BTreeSet::new(),
             doubt: Some(Doubt::Suspended),
+            lacks_offered: true,
         };
         let mut sent = to_message(honest.clone());
         sent.reaches.push("all is well".to_owned());

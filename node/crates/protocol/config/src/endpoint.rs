@@ -54,32 +54,44 @@ impl fmt::Display for Endpoint {
     }
 }
 
-/// A peer that an orderer compares its ledger with: `host:port` for one of the orderer's owner, and
-/// `MSPID@host:port` for one of another owner.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// A peer that an orderer compares its ledger with: `own:MSPID@host:port` for one of the orderer's owner,
+/// and `MSPID@host:port` for one of another owner.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct PeerAddress {
-    /// The other owner's member.
-    pub member: Option<MspId>,
-    /// Where the peer serves.
+    /// The organization whose TLS CAs vouch for it.
+    pub member: MspId,
+    /// Whether the orderer's owner runs it.
+    pub is_own: bool,
+    /// Where it serves.
     pub endpoint: Endpoint,
 }
 
-impl std::str::FromStr for PeerAddress {
-    type Err = EndpointError;
+/// A text that is no [`PeerAddress`].
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0:?} is not of the form MSPID@host:port")]
+pub struct PeerAddressError(String);
 
-    fn from_str(text: &str) -> Result<Self, EndpointError> {
-        let named = text.split_once('@').and_then(|(id, at)| Some((MspId::new(id).ok()?, at)));
-        let (member, address) = named.map_or((None, text), |(id, at)| (Some(id), at));
-        Ok(Self { member, endpoint: address.parse()? })
+/// No MSP id has a colon.
+const OWN: &str = "own:";
+
+impl std::str::FromStr for PeerAddress {
+    type Err = PeerAddressError;
+
+    fn from_str(text: &str) -> Result<Self, PeerAddressError> {
+        let read = || {
+            let own = text.strip_prefix(OWN);
+            let (member, address) = own.unwrap_or(text).split_once('@')?;
+            let member = MspId::new(member).ok()?;
+            Some(Self { member, is_own: own.is_some(), endpoint: address.parse().ok()? })
+        };
+        read().ok_or_else(|| PeerAddressError(text.to_owned()))
     }
 }
 
 impl fmt::Display for PeerAddress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.member {
-            Some(member) => write!(f, "{member}@{}", self.endpoint),
-            None => self.endpoint.fmt(f),
-        }
+        let own = if self.is_own { OWN } else { "" };
+        write!(f, "{own}{}@{}", self.member, self.endpoint)
     }
 }
 
@@ -89,11 +101,9 @@ mod tests {
 
     #[test]
     fn a_members_host_cannot_make_its_peer_pass_for_the_owners() {
-        for (text, member) in
-            [("a:1", None), ("AMSP@[::1]:1", Some("AMSP")), ("A@B@a:1", Some("A"))]
-        {
+        for (text, is_own) in [("own:A@a:1", true), ("A@[::1]:1", false), ("A@B@a:1", false)] {
             let peer: PeerAddress = text.parse().unwrap();
-            assert_eq!(peer.member.as_ref().map(|id| id.as_str()), member);
+            assert_eq!((peer.member.as_str(), peer.is_own), ("A", is_own));
             assert_eq!(peer.to_string(), text);
         }
     }

@@ -104,6 +104,9 @@ pub struct Standing {
     /// Whether its ledger may be an old copy.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub doubt: Option<Doubt>,
+    /// Whether it has long lacked a signed block that a peer has offered, and votes all the same.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_offered: bool,
 }
 
 /// What a node has last seen of an orderer on a channel.

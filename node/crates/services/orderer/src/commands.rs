@@ -2,7 +2,7 @@
 //!
 //! | Path below `/participation/v1/channels/{id}` | Method | Body |
 //! | --- | --- | --- |
-//! | `/peers` | PUT | a JSON list: `host:port` for the owner's peers, `MSPID@host:port` for others' |
+//! | `/peers` | PUT | a JSON list: `own:MSPID@host:port` for the owner's peers, `MSPID@host:port` for others' |
 //! | `/suspend` | POST | |
 //! | `/blocks` | POST | the next block of a suspended channel |
 //! | `/resume` | POST | `{"besideOthers":false,"isLossAccepted":false}` |
@@ -48,8 +48,8 @@ async fn peers(
     if peers.len() > MAX_PEERS {
         return failure(StatusCode::BAD_REQUEST, format_args!("more than {MAX_PEERS} peers"));
     }
-    match peers.iter().try_for_each(|address| address.parse::<PeerAddress>().map(drop)) {
-        Ok(()) => obey(&registrar, &id, Command::Peers(peers)).await,
+    match peers.iter().map(|address| address.parse::<PeerAddress>()).collect() {
+        Ok(peers) => obey(&registrar, &id, Command::Peers(peers)).await,
         Err(error) => failure(StatusCode::BAD_REQUEST, error),
     }
 }
@@ -73,7 +73,6 @@ async fn append(
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct ResumeBody {
     beside_others: bool,
-    #[serde(default)]
     is_loss_accepted: bool,
 }
 

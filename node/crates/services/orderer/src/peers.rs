@@ -29,7 +29,7 @@ const MAX_ANSWER_BYTES: usize = 4 << 20;
 pub(crate) async fn ask(
     context: Arc<Context>,
     bundle: Arc<Bundle>,
-    peers: Vec<String>,
+    peers: Vec<PeerAddress>,
     number: BlockNumber,
 ) -> PeerAnswers {
     let channel = bundle.channel_id();
@@ -46,7 +46,12 @@ pub(crate) async fn ask(
 }
 
 /// A peer that is still opening the channel does not find a block either, so the newest comes first.
-async fn answer(context: &Context, channel: &ChannelId, peer: &str, number: u64) -> PeerAnswer {
+async fn answer(
+    context: &Context,
+    channel: &ChannelId,
+    peer: &PeerAddress,
+    number: u64,
+) -> PeerAnswer {
     let newest = match header(context, channel, peer, Position::Newest).await {
         Ok(newest) => newest.header.unwrap_or_default().number,
         // Fabric's peers and those of release 0.2.0 show an orderer nothing.
@@ -67,14 +72,14 @@ async fn answer(context: &Context, channel: &ChannelId, peer: &str, number: u64)
 async fn header(
     context: &Context,
     channel: &ChannelId,
-    peer: &str,
+    peer: &PeerAddress,
     at: Position,
 ) -> Result<Block, Option<Status>> {
     let call = async {
-        let PeerAddress { member, endpoint } = peer.parse().ok()?;
-        let roots = member.map_or(Roots::Node, |member| Roots::Of(vec![member]));
+        let roots = Roots::Of(vec![peer.member.clone()]);
         let tls = Some(EndpointTls { roots, ..EndpointTls::default() });
-        let transport = context.pool.get(&Endpoint { address: endpoint.to_string(), tls }).ok()?;
+        let transport =
+            context.pool.get(&Endpoint { address: peer.endpoint.to_string(), tls }).ok()?;
         let mut client = DeliverClient::new(transport).max_decoding_message_size(MAX_ANSWER_BYTES);
         // A request that stayed open would keep its slot at the peer for as long as the connection.
         let request = signed(context, channel, Seek::header(at)).ok()?.take(1);

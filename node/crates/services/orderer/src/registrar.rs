@@ -380,7 +380,9 @@ impl Registrar {
             trouble: status.as_ref().and_then(|status| status.trouble.clone()),
             doubt: status.as_ref().and_then(|status| status.doubt),
             offered: status.as_ref().and_then(|status| status.offered),
-            peers: status.as_ref().map(|status| status.peers.to_vec()),
+            peers: status
+                .as_ref()
+                .map(|status| status.peers.iter().map(ToString::to_string).collect()),
             equivocations: status.map(|status| status.equivocations).unwrap_or_default(),
             failure,
         })

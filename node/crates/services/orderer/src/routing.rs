@@ -14,10 +14,10 @@ use tonic::{Request, Response, Status};
 use weft_blocking::blocking;
 use weft_crypto::Digest;
 use weft_ops::report::to_message;
-use weft_ordering::chain::Command;
+use weft_ordering::chain::{Command, Offered};
 use weft_ordering::consenters::Node;
 use weft_protos::link::routing_server::{Routing, RoutingServer};
-use weft_protos::link::{Load, Nothing, Offer, Outset, Route, Standings};
+use weft_protos::link::{Load, Nothing, Offer, Overlap, Route, Standings};
 use weft_rpc::listen::PeerInfo;
 use weft_rpc::probe::{Prober, Target};
 
@@ -124,22 +124,20 @@ impl Routing for RoutingService {
         Ok(Response::new(Standings { channels: channels.collect() }))
     }
 
-    async fn compare(&self, request: Request<Offer>) -> Result<Response<Outset>, Status> {
+    async fn compare(&self, request: Request<Offer>) -> Result<Response<Overlap>, Status> {
         let Offer { channel, block } = request.into_inner();
-        let Some(channel) = self.registrar.find(&channel) else {
-            return Ok(Response::new(Outset::default()));
+        let (Some(channel), Some(block)) = (self.registrar.find(&channel), block) else {
+            return Ok(Response::new(Overlap::default()));
         };
-        let outset = channel.status().outset;
-        let bundle = channel.bundle();
-        if let Some(block) = block {
-            let turn = self.verifying.lock().await;
-            let header = blocking(|| outset.verify(&bundle, block)).await;
-            drop(turn);
-            if let Some(header) = header {
-                channel.command(Command::Offer(header)).await;
-            }
+        let turn = self.verifying.lock().await;
+        let found = blocking(|| Offered::judge(channel.store(), &channel.bundle(), block)).await;
+        drop(turn);
+        let found = found.map_err(|_| Status::unavailable("failed to read the ledger"))?;
+        let has_previous = found != Offered::Unlinked;
+        if let Offered::Proof(proof) = found {
+            channel.command(Command::Offer(proof)).await;
         }
-        Ok(Response::new(Outset { hashes: outset.hashes().to_vec() }))
+        Ok(Response::new(Overlap { has_previous }))
     }
 }
 

@@ -21,7 +21,7 @@ pub fn of(
     }
     let is_led = status.leader.is_some() && own.term > 0;
     let is_unknown_to_leader = |other: &Standing| is_led && other.term == 0 && !other.has_leader;
-    let mut standing = own;
+    let mut standing = Standing { lacks_offered: status.is_offer_overdue, ..own };
     let address = status.node.and_then(&address_of);
     standing.reaches.extend(address.filter(|_| standing.role.votes()));
     for (address, seen) in sightings {

@@ -8,7 +8,7 @@
 //! (u64, big-endian) at which all consenters began again from a copy; `resumed`, the same where other
 //! consenters kept their logs; `peers`, the peers to ask for later blocks, one in a line; `suspended`,
 //! while the orderer waits for the blocks that an old copy lacks, with the header of a block that it was
-//! offered; `given_up`, the height at which it last began again although a person had to accept a loss.
+//! offered; `offers_from`, the number (u64, big-endian) of the first block for which offers count.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -35,7 +35,7 @@ const RESTORED: &[u8] = b"restored";
 const RESUMED: &[u8] = b"resumed";
 const PEERS: &[u8] = b"peers";
 const SUSPENDED: &[u8] = b"suspended";
-const GIVEN_UP: &[u8] = b"given_up";
+const OFFERS_FROM: &[u8] = b"offers_from";
 const FLUSHED: &[u8] = b"flushed";
 /// Records of the engine per read.
 const CHUNK: usize = 256;
@@ -88,6 +88,14 @@ pub struct Resumption {
     pub is_loss_accepted: bool,
 }
 
+impl Resumption {
+    /// The first block for which offers count afterwards, if that changes. Whoever has the next block of
+    /// a chain of this height must not stop the channel again.
+    pub(crate) fn offers_from(self, height: BlockNumber) -> Option<BlockNumber> {
+        self.is_loss_accepted.then_some(height + 1)
+    }
+}
+
 impl Restored {
     fn key(self) -> &'static [u8] {
         match self {
@@ -134,9 +142,8 @@ impl StoreError {
     }
 }
 
-/// Whether a [stored peer](ChainStore::peers) is of this orderer's owner.
-pub(crate) fn is_own_peer(peer: &str) -> bool {
-    peer.parse().is_ok_and(|peer: PeerAddress| peer.member.is_none())
+fn lines(peers: &[PeerAddress]) -> String {
+    Vec::from_iter(peers.iter().map(ToString::to_string)).join("\n")
 }
 
 fn kv(step: &'static str) -> impl FnOnce(KvError) -> StoreError {
@@ -353,21 +360,19 @@ impl ChainStore {
     ///
     /// # Errors
     /// [`StoreError::Kv`].
-    pub fn peers(&self) -> Result<Vec<String>, StoreError> {
+    pub fn peers(&self) -> Result<Vec<PeerAddress>, StoreError> {
         let stored = self.kv.get(CONSENSUS_STATE, PEERS).map_err(kv("read the peers"))?;
-        Ok(String::from_utf8_lossy(&stored.unwrap_or_default())
-            .lines()
-            .map(str::to_owned)
-            .collect())
+        let stored = stored.unwrap_or_default();
+        Ok(String::from_utf8_lossy(&stored).lines().filter_map(|line| line.parse().ok()).collect())
     }
 
     /// Stores them.
     ///
     /// # Errors
     /// [`StoreError::Kv`].
-    pub fn set_peers(&self, peers: &[String]) -> Result<(), StoreError> {
+    pub fn set_peers(&self, peers: &[PeerAddress]) -> Result<(), StoreError> {
         let mut batch = Batch::new();
-        batch.put(CONSENSUS_STATE, PEERS, peers.join("\n"));
+        batch.put(CONSENSUS_STATE, PEERS, lines(peers));
         self.kv.write(batch, Durability::Synced).map_err(kv("write the peers"))
     }
 
@@ -402,14 +407,24 @@ impl ChainStore {
         Ok(Some(header).filter(|header| own.as_ref() != Some(header)))
     }
 
-    /// The number of the first block that a person gave up at the last such restore.
+    /// The number of the first block for which offers count; `None` until this node has been a consenter.
     ///
     /// # Errors
     /// [`StoreError::Kv`].
-    pub fn given_up(&self) -> Result<Option<BlockNumber>, StoreError> {
+    pub fn offers_from(&self) -> Result<Option<BlockNumber>, StoreError> {
         let stored =
-            self.kv.get(CONSENSUS_STATE, GIVEN_UP).map_err(kv("read the accepted loss"))?;
+            self.kv.get(CONSENSUS_STATE, OFFERS_FROM).map_err(kv("read the first offer"))?;
         Ok(stored.and_then(|stored| stored.first_chunk().copied()).map(u64::from_be_bytes))
+    }
+
+    /// Stores it. It is durable before any later block.
+    ///
+    /// # Errors
+    /// [`StoreError::Kv`].
+    pub fn set_offers_from(&self, number: BlockNumber) -> Result<(), StoreError> {
+        let mut batch = Batch::new();
+        batch.put(CONSENSUS_STATE, OFFERS_FROM, number.to_be_bytes().to_vec());
+        self.kv.write(batch, Durability::Buffered).map_err(kv("write the first offer"))
     }
 
     /// Records that the blocks are a copy from which this consenter begins again, and makes them
@@ -421,8 +436,8 @@ impl ChainStore {
     pub fn set_restored(&self, how: Resumption) -> Result<(), StoreError> {
         let restored = if how.beside_others { Restored::BesideOthers } else { Restored::Together };
         let mut batch = Batch::new();
-        if how.is_loss_accepted {
-            batch.put(CONSENSUS_STATE, GIVEN_UP, self.height().to_be_bytes().to_vec());
+        if let Some(number) = how.offers_from(self.height()) {
+            batch.put(CONSENSUS_STATE, OFFERS_FROM, number.to_be_bytes().to_vec());
         }
         batch.delete_range(CONSENSUS_LOG, Bytes::new(), Bytes::from_static(&LAST_KEY));
         for key in [NODE, JOIN_BLOCK, SUSPENDED, RESTORED, RESUMED] {
@@ -430,8 +445,8 @@ impl ChainStore {
                 batch.delete(CONSENSUS_STATE, key);
             }
         }
-        let own = Vec::from_iter(self.peers()?.into_iter().filter(|peer| is_own_peer(peer)));
-        batch.put(CONSENSUS_STATE, PEERS, own.join("\n"));
+        let own = Vec::from_iter(self.peers()?.into_iter().filter(|peer| peer.is_own));
+        batch.put(CONSENSUS_STATE, PEERS, lines(&own));
         batch.put(CONSENSUS_STATE, restored.key(), self.height().to_be_bytes().to_vec());
         self.kv.write(batch, Durability::Synced).map_err(kv("finish the copy"))
     }

@@ -28,7 +28,7 @@ pub struct Fetch {
 pub struct Question {
     pub host: u64,
     pub life: u64,
-    pub peers: Vec<String>,
+    pub peers: Vec<weft_config::PeerAddress>,
     pub number: u64,
 }
 

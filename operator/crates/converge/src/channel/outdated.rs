@@ -14,7 +14,7 @@ use weft_plan::Waiting;
 use weft_plan::consenters::{Chain, Standing};
 use weft_plan::facts::Observation;
 use weft_plan::restore::{
-    CONSENT_NEEDED, ChainEnd, OUTDATED, Obstacle, Owner, Renewal, Restart, SITUATION, Signs,
+    CONSENT_NEEDED, ChainEnd, Loss, OUTDATED, Obstacle, Owner, Renewal, Restart, SITUATION, Signs,
     check_leaving, decide, renewal,
 };
 use weft_protos::common::Status;
@@ -94,23 +94,29 @@ impl Ledgers<'_> {
     }
 
     /// The first anchor peers of each member that runs elsewhere.
-    fn others_peers(&self) -> Vec<String> {
+    fn others_peers(&self) -> Vec<PeerAddress> {
         let is_elsewhere =
             |org: &weft_config::Organization| !self.access.signs_for(org.msp_id.as_str());
         let all = anchor_peers(self.access, self.bundle, is_elsewhere);
         let of_members = all.chunk_by(|one, next| one.msp_id == next.msp_id);
         let first = of_members.flat_map(|peers| peers.iter().take(MAX_ANCHOR_PEERS));
         let address = |peer: &NodeRef| PeerAddress {
-            member: Some(peer.msp_id.clone()),
+            member: peer.msp_id.clone(),
+            is_own: false,
             endpoint: peer.endpoint.clone(),
         };
-        first.map(|peer| address(peer).to_string()).collect()
+        first.map(address).collect()
     }
 
     /// Tells each orderer here the peers, unless it knows them. The next call repeats what has failed.
     pub(super) async fn name_peers(&self) {
-        let own = self.peers().map(NodeRef::inner_address);
-        let peers = Vec::from_iter(own.chain(self.others_peers()).take(MAX_PEERS));
+        let own = self.peers().map(|peer| PeerAddress {
+            member: peer.msp_id.clone(),
+            is_own: true,
+            endpoint: peer.inner_address(),
+        });
+        let all = own.chain(self.others_peers()).take(MAX_PEERS);
+        let peers = Vec::from_iter(all.map(|peer| peer.to_string()));
         let is_unaware = |node: &&NodeRef| {
             let chain = self.seen.chain(&node.name, self.id().as_str());
             chain.and_then(|chain| chain.peers.as_ref()).is_some_and(|known| *known != peers)
@@ -210,7 +216,7 @@ impl Ledgers<'_> {
             self.command(node, Command::Suspend).await?;
         }
         let holders = self.holders(orderers).await?;
-        let (survey, restart, is_loss_accepted) = self.survey(&holders).await?;
+        let (survey, restart, loss) = self.survey(&holders).await?;
         let (chosen, others): (Vec<&Holder<'_>>, Vec<&Holder<'_>>) =
             holders.iter().partition(|(node, _)| restart.includes(&node.name));
         let others: Vec<&NodeRef> = others.into_iter().map(|(node, _)| *node).collect();
@@ -222,7 +228,10 @@ impl Ledgers<'_> {
         }
         // The others leave first. An orderer that is still suspended means that work is left.
         self.leave(&others).await?;
-        let how = Resumption { beside_others: restart != Restart::Together, is_loss_accepted };
+        let how = Resumption {
+            beside_others: restart != Restart::Together,
+            is_loss_accepted: loss.is_accepted(),
+        };
         for (node, _) in &chosen {
             self.command(node, Command::Resume(how)).await?;
         }
@@ -253,8 +262,8 @@ impl Ledgers<'_> {
     }
 
     /// Asks all nodes for the blocks after the longest of these chains, and decides how they return,
-    /// and whether with an accepted loss.
-    async fn survey(&self, holders: &[Holder<'_>]) -> Result<(Survey, Restart, bool), Hindrance> {
+    /// and with which loss.
+    async fn survey(&self, holders: &[Holder<'_>]) -> Result<(Survey, Restart, Loss), Hindrance> {
         let ChannelInput { desired, ordering, signers, peers, record, accept_loss_at, .. } =
             self.input;
         let (longest, end) = &holders[0];
@@ -282,11 +291,11 @@ impl Ledgers<'_> {
         let seen = |(node, _): &Holder<'_>| self.seen.chain(&node.name, self.id().as_str());
         holders.iter().filter_map(seen).for_each(|chain| signs.add_orderer(chain));
         let owner = Owner { orderers: &orderers, signs: &signs, accept_loss_at };
-        let is_loss_accepted = owner.accepts_loss(survey.findings.end.bundle());
+        let loss = Loss::accepted(survey.findings.end.bundle(), &signs, accept_loss_at);
         match decide(&survey.findings, owner)? {
             // If they went on, nothing would have to begin again. A ledger here may be the longest.
             Restart::WithoutLedger => Err(Hindrance::OthersOutdated),
-            restart => Ok((survey, restart, is_loss_accepted)),
+            restart => Ok((survey, restart, loss)),
         }
     }
 

@@ -179,14 +179,6 @@ impl Restart {
 }
 
 impl Owner<'_> {
-    /// Whether a person has given up later blocks of the channel with this config.
-    pub fn accepts_loss(self, bundle: &Bundle) -> bool {
-        let organizations = bundle.organizations();
-        let mut members = organizations.iter().map(|org| &org.msp_id).chain(self.signs.members());
-        members.any(|msp_id| self.has_given_up(msp_id))
-            || self.accept_loss_at.contains(&unknown_members(bundle.channel_id()))
-    }
-
     fn has_given_up(self, msp_id: &MspId) -> bool {
         self.accept_loss_at.iter().any(|id| id == msp_id.as_str())
     }

@@ -421,11 +421,9 @@ fn an_offered_block_that_no_known_node_gives_needs_consent() {
 #[test]
 fn a_loss_is_accepted_only_for_the_channels_of_that_member() {
     let scene = Scene::raft(1, 1).knowing(MANIFEST.replace("[org1]", "[org1, later]").as_str());
-    let accepts = |name: &str| {
-        let (orderers, accept_loss_at) = (&BTreeMap::new(), &[name.to_owned()]);
-        let owner = Owner { orderers, signs: &scene.signs, accept_loss_at };
-        owner.accepts_loss(scene.findings.end.bundle())
-    };
-    assert_eq!(["Org2MSP", "LaterMSP", "unknown.supply"].map(accepts), [true; 3]);
-    assert_eq!(["StrangerMSP", "unknown.another"].map(accepts), [false; 2]);
+    let loss =
+        |name: &str| Loss::accepted(scene.findings.end.bundle(), &scene.signs, &[name.to_owned()]);
+    assert_eq!(["Org2MSP", "LaterMSP"].map(loss), [Loss::AtMembers; 2]);
+    assert_eq!(loss("unknown.supply"), Loss::AtUnknown);
+    assert_eq!(["StrangerMSP", "unknown.another"].map(loss), [Loss::None; 2]);
 }

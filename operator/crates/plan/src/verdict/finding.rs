@@ -77,6 +77,8 @@ pub enum Finding {
     },
     /// A quorum takes part, and has no leader.
     NoLeader,
+    /// The orderers vote, and lack a signed block that a peer has offered.
+    Offered,
     /// Some consenters do not take part, and the others are a quorum.
     ConsentersAbsent {
         /// The consenters that do not take part.
@@ -131,7 +133,9 @@ impl Finding {
             Self::NotJoined { .. } => "NotJoined",
             Self::Stuck { fault: Fault::Forked { .. }, .. } => "Forked",
             Self::Stuck { fault: Fault::RefusedConfig { .. }, .. } => "ConfigRefused",
-            Self::Stuck { fault: Fault::Ahead { .. } | Fault::Outdated, .. } => "OrderersOutdated",
+            Self::Stuck { fault: Fault::Ahead { .. } | Fault::Outdated, .. } | Self::Offered => {
+                "OrderersOutdated"
+            }
             Self::Stuck { fault: Fault::Excluded, .. } => {
                 crate::consortium::exclusion::NOT_A_MEMBER
             }
@@ -177,6 +181,7 @@ impl Finding {
                 "the organizations in its policy have to approve it, and run it at a peer"
             }
             Self::ContractStopped { .. } => "read its output with `weft logs`",
+            Self::Offered => "submit nothing, and see docs/runbooks/OrderersOutdated.md",
             Self::Maintenance => "finish the change of the consensus type",
             Self::Awaited { .. } => "ask again in a few seconds",
             Self::Unreported { .. } => {
@@ -229,6 +234,7 @@ impl fmt::Display for Finding {
                 absent.join(", ")
             ),
             Self::NoLeader => f.write_str("the orderers have no leader"),
+            Self::Offered => f.write_str("a peer has offered a block that the orderers lack"),
             Self::ConsentersAbsent { absent, indispensable } => {
                 write!(f, "absent from consensus: {}; ", absent.join(", "))?;
                 match indispensable.as_slice() {

@@ -163,7 +163,11 @@ impl<'a> Ordering<'a> {
         let has_quorum = |standing: &Standing| self.reached(standing) >= rules.quorum;
         let mut leaders = self.standings().filter(|other| other.role == Role::Leader);
         if has_quorum(standing) || !rules.is_byzantine && leaders.any(has_quorum) {
-            return if standing.has_leader { Commits::Yes } else { Commits::No(Finding::NoLeader) };
+            return match standing {
+                Standing { has_leader: false, .. } => Commits::No(Finding::NoLeader),
+                Standing { lacks_offered: true, .. } => Commits::Unknown(Finding::Offered),
+                _ => Commits::Yes,
+            };
         }
         let awaited = self.votes(standing.awaits.iter().map(String::as_str));
         match standing.awaits.first() {

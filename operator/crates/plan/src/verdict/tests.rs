@@ -256,6 +256,18 @@ fn missing_evidence_is_unknown() {
 }
 
 #[test]
+fn bft_orderers_that_lack_an_offered_block_do_not_look_healthy() {
+    let lacking = |orderers: &[usize]| {
+        orderers.iter().fold(Scene::bft(&[0, 1, 2, 3]), |scene, at| {
+            let own = scene.standings[&address(*at)].clone();
+            scene.sees(*at, Sighting::Serves(Standing { lacks_offered: true, ..own }))
+        })
+    };
+    assert_eq!(word(&lacking(&[0, 1, 2, 3]).at_member()), "unknown OrderersOutdated");
+    assert_eq!(word(&lacking(&[3]).at_member()), "yes", "one orderer may lie");
+}
+
+#[test]
 fn a_frozen_orderer_of_the_owner_is_the_cause_before_the_peer_has_given_up_on_it() {
     let scene = Scene::new(&[1], 1, false, &[0]).sees(0, Sighting::Awaited);
     let frozen = Witness { testimony: Testimony::Silent("timeout".to_owned()), ..scene.orderer() };

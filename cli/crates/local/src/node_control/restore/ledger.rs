@@ -10,7 +10,7 @@ use prost::Message as _;
 use tokio::process::Command;
 use weft_files::durable::sync_directory;
 use weft_model::text::report;
-use weft_plan::restore::{ChainEnd, Restart};
+use weft_plan::restore::{ChainEnd, Loss, Restart};
 use weft_protos::common::Block;
 use weft_types::{ChannelId, Timestamp};
 
@@ -71,7 +71,7 @@ impl Ledger<'_> {
         self,
         blocks: File,
         restart: &Restart,
-        is_loss_accepted: bool,
+        loss: Loss,
     ) -> Result<(), LocalError> {
         let mut words = match restart {
             Restart::Together => vec!["resume"],
@@ -80,7 +80,8 @@ impl Ledger<'_> {
                 return self.run(&["suspend"], blocks.into(), Stdio::null()).await.map(drop);
             }
         };
-        words.extend(is_loss_accepted.then_some("--accept-loss"));
+        words.extend(loss.is_accepted().then_some("--accept-loss"));
+        words.extend((loss == Loss::AtUnknown).then_some("--give-up-offered"));
         self.run(&words, blocks.into(), Stdio::null()).await.map(drop)
     }
 

@@ -123,14 +123,11 @@ impl BlockSource for Orderers {
         &self,
         channel: &ChannelId,
         orderer: &ServerEndpoint,
-        block: Option<Block>,
-    ) -> Vec<Bytes> {
-        let Ok(transport) = self.connector.connect(&self.endpoint(orderer)).await else {
-            return Vec::new();
-        };
-        let offer = Offer { channel: channel.to_string(), block };
-        let outset = RoutingClient::new(transport).compare(offer).await;
-        outset.map(|outset| outset.into_inner().hashes).unwrap_or_default()
+        block: Block,
+    ) -> Option<bool> {
+        let transport = self.connector.connect(&self.endpoint(orderer)).await.ok()?;
+        let offer = Offer { channel: channel.to_string(), block: Some(block) };
+        Some(RoutingClient::new(transport).compare(offer).await.ok()?.get_ref().has_previous)
     }
 
     async fn open(

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use bytes::Bytes;
 use futures::stream::{self, BoxStream, StreamExt as _, TryStreamExt as _};
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -157,8 +156,8 @@ impl BlockSource for Routed {
         &self,
         channel: &ChannelId,
         orderer: &ServerEndpoint,
-        block: Option<Block>,
-    ) -> Vec<Bytes> {
+        block: Block,
+    ) -> Option<bool> {
         self.orderers.compare(channel, orderer, block).await
     }
 

@@ -4,7 +4,6 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use async_trait::async_trait;
-use bytes::Bytes;
 use futures::stream::{BoxStream, Stream};
 use tokio::sync::watch;
 use weft_config::Bundle;
@@ -70,15 +69,14 @@ pub trait BlockSource: Send + Sync + 'static {
         false
     }
 
-    /// Offers an orderer a block, if there is one. Returns the hashes of the blocks that an offered one
-    /// may follow; none if the orderer takes no offers.
+    /// Offers an orderer a block. Returns whether it has the block before; `None` without an answer.
     async fn compare(
         &self,
         _channel: &ChannelId,
         _orderer: &ServerEndpoint,
-        _block: Option<Block>,
-    ) -> Vec<Bytes> {
-        Vec::new()
+        _block: Block,
+    ) -> Option<bool> {
+        None
     }
 
     /// Opens a stream of a channel's blocks from one endpoint. There may be no answer until there is a

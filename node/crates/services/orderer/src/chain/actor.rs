@@ -338,6 +338,7 @@ impl Actor {
             | Effect::Convict(_)
             | Effect::DeleteLog
             | Effect::Peers(_)
+            | Effect::OffersFrom(_)
             | Effect::Suspend(_)
             | Effect::Resume(_)
             | Effect::JoinBlock(_) => {}

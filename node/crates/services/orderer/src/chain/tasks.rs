@@ -115,7 +115,12 @@ impl Tasks {
         self.probe = Some(self.context.runtime.spawn(probe));
     }
 
-    pub fn ask_peers(&mut self, bundle: Arc<Bundle>, addresses: Vec<String>, number: BlockNumber) {
+    pub fn ask_peers(
+        &mut self,
+        bundle: Arc<Bundle>,
+        addresses: Vec<weft_config::PeerAddress>,
+        number: BlockNumber,
+    ) {
         let asking = peers::ask(self.context.clone(), bundle, addresses, number);
         self.questions.push(self.context.runtime.spawn(asking));
     }

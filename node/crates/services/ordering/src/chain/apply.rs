@@ -187,14 +187,13 @@ impl Core {
     fn extend(&mut self, block: Block, metadata: Bytes, config: bool) {
         let (number, header) = (number_of(&block), block.header.clone().unwrap_or_default());
         debug_assert_eq!(number, self.tip.height);
-        self.offered.take_if(|offered| *offered == header);
+        self.offered.take_if(|(offered, _)| *offered == header);
         self.tip = Tip {
             height: number + 1,
             last_hash: block::header_hash(self.published.suite(), &header).into(),
             previous_hash: header.previous_hash,
             last_config: if config { number } else { self.tip.last_config },
         };
-        self.outset.grow(&self.tip);
         self.metadata = metadata;
         self.hashed = None;
         self.see(&block);

@@ -45,6 +45,7 @@ pub fn out(
         Effect::JoinBlock(None) => store.clear_join_block(),
         Effect::Convict(found) => store.add_equivocation(&found),
         Effect::Peers(peers) => store.set_peers(&peers),
+        Effect::OffersFrom(number) => store.set_offers_from(number),
         Effect::Suspend(offered) => store.suspend(offered.as_ref()),
         Effect::Resume(how) => store.set_restored(how),
         other => return Ok(Some(other)),

@@ -13,7 +13,6 @@ use super::io::{Command, Effect, Ticket};
 use super::state::Core;
 use crate::outcome::Outcome;
 use crate::pull::Pull;
-use crate::store::is_own_peer;
 
 impl Core {
     pub(super) fn obey(&mut self, ticket: Ticket, command: Command) -> Result<(), ChainError> {
@@ -34,8 +33,8 @@ impl Core {
                 Some("the channel is not suspended".to_owned())
             }
             Command::Append(block) => self.append_later(block)?,
-            Command::Offer(header) => {
-                self.take_offer(header);
+            Command::Offer(proof) => {
+                self.take_offer(proof);
                 None
             }
             Command::Resume(how) if self.offered.is_some() && !how.is_loss_accepted => {
@@ -46,9 +45,9 @@ impl Core {
                 self.effects.push(Effect::Resume(how));
                 self.is_suspended = false;
                 self.offered = None;
-                self.outset.move_to(&self.tip, how.is_loss_accepted);
+                self.offers_from = how.offers_from(self.tip.height).or(self.offers_from);
                 self.reconsider = true;
-                let own = self.inquiry.peers.iter().filter(|peer| is_own_peer(peer)).cloned();
+                let own = self.inquiry.peers.iter().filter(|peer| peer.is_own).cloned();
                 self.inquiry = Inquiry::begin(own.collect(), self.now.at);
                 None
             }
@@ -63,7 +62,7 @@ impl Core {
 
     pub(super) fn suspend(&mut self) {
         warn!(channel = %self.channel, "suspends consensus");
-        self.effects.push(Effect::Suspend(self.offered.clone()));
+        self.effects.push(Effect::Suspend(self.offered.clone().map(|(header, _)| header)));
         self.is_suspended = true;
         self.starting = None;
         self.end_engine();
@@ -78,7 +77,6 @@ impl Core {
         match pull.take(block) {
             Ok(pulled) => {
                 self.copy(pulled)?;
-                self.outset.move_to(&self.tip, false);
                 Ok(None)
             }
             Err(refusal) => Ok(Some(weft_base::report(&refusal))),

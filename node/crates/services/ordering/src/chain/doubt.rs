@@ -14,21 +14,19 @@
 //! always be a moment early, and keep this orderer in doubt. With BFT it then gets to show none, because a
 //! Byzantine leader can have a block that it withholds from all others.
 //!
-//! A peer that the config does not name can [offer](super::outset) a block. An orderer that has written
-//! another block in its place suspends itself. With BFT an offer of the next block stops nothing, for the
-//! same reason, until the orderer would write another.
+//! A peer that the config does not name can [offer](super::offer) a block.
 
 use tracing::warn;
+use weft_config::PeerAddress;
 use weft_config::block::verify_signatures;
 use weft_engine::Millis;
 use weft_msp::ValidAt;
-use weft_protos::common::{Block, BlockHeader};
+use weft_protos::common::Block;
 
 use super::inquiry::{HOLD, Inquiry};
 use super::io::{Effect, PeerAnswer, PeerAnswers};
 use super::state::Core;
 use super::status::Doubt;
-use crate::store::is_own_peer;
 
 /// The pause between two questions during that wait, and after it.
 const PAUSE: (u64, u64) = (250, 5_000);
@@ -57,7 +55,7 @@ impl Core {
 
     /// Suspends this orderer if a peer has shown another block in the place of this one.
     pub(super) fn refuses(&mut self, block: &Block) -> bool {
-        let mut shown = self.inquiry.later.iter().map(|(header, _)| header).chain(&self.offered);
+        let mut shown = self.inquiry.later.iter().chain(&self.offered).map(|(header, _)| header);
         let differs = (block.header.as_ref())
             .is_some_and(|own| shown.any(|shown| shown.number == own.number && shown != own));
         if differs {
@@ -67,22 +65,7 @@ impl Core {
         differs
     }
 
-    /// The chain may have grown since the block was verified.
-    pub(super) fn take_offer(&mut self, header: BlockHeader) {
-        let is_open = self.offered.is_none() && self.join_block.is_none();
-        if !is_open || !self.outset.lacks(self.published.suite(), &header) {
-            return;
-        }
-        warn!(channel = %self.channel, block = header.number, "a peer has offered a block");
-        self.offered = Some(header.clone());
-        if self.is_suspended || header.number < self.tip.height {
-            self.suspend();
-        } else if !self.is_byzantine() {
-            self.inquiry.later.get_or_insert((header, self.now.at));
-        }
-    }
-
-    fn is_byzantine(&self) -> bool {
+    pub(super) fn is_byzantine(&self) -> bool {
         self.published.orderer().is_some_and(|it| it.consensus.bft().is_some())
     }
 
@@ -94,7 +77,7 @@ impl Core {
         (follows && self.pulling.is_none()).then(|| since.plus(STUCK))
     }
 
-    fn grace(&self) -> u64 {
+    pub(super) fn grace(&self) -> u64 {
         self.election_timeout().saturating_mul(3).clamp(GRACE.0, GRACE.1)
     }
 
@@ -124,8 +107,8 @@ impl Core {
 
     pub(super) fn inquiry_wakeup(&self) -> Option<Millis> {
         let outdated = self.inquiry.later.as_ref().map(|(_, since)| since.plus(self.grace()));
-        let outdated = outdated.filter(|at| *at > self.now.at);
-        [self.next_question(), self.inquiry.hold, outdated].into_iter().flatten().min()
+        let coming = [outdated, self.offer_due()].map(|at| at.filter(|at| *at > self.now.at));
+        [self.next_question(), self.inquiry.hold].into_iter().chain(coming).flatten().min()
     }
 
     pub(super) fn peers_answered(&mut self, found: PeerAnswers) {
@@ -134,17 +117,17 @@ impl Core {
         let is_byzantine = self.is_byzantine();
         // A quorum with more blocks may be one that has gone on without this orderer.
         self.inquiry.hold.take_if(|_| quorum_height.is_some_and(|at| at <= self.tip.height));
-        let is_awaited = |(peer, answer): &(String, PeerAnswer)| {
-            is_own_peer(peer) && matches!(answer, PeerAnswer::Silent)
+        let is_awaited = |(peer, answer): &(PeerAddress, PeerAnswer)| {
+            peer.is_own && matches!(answer, PeerAnswer::Silent)
         };
         self.inquiry.is_heard |= quorum_height.is_some() || !answers.iter().any(is_awaited);
         for (peer, answer) in answers {
-            let is_limited = quorum_height.is_some() && !is_own_peer(&peer);
+            let is_limited = quorum_height.is_some() && !peer.is_own;
             let stays_open = match answer {
                 _ if is_limited && is_byzantine => false,
                 PeerAnswer::Block(_) if has_grown => !is_limited,
                 PeerAnswer::Block(block) if self.continues_chain(&block) => {
-                    warn!(channel = %self.channel, peer, block = number, "a peer has a later block");
+                    warn!(channel = %self.channel, %peer, block = number, "a peer has a later block");
                     self.inquiry.later = block.header.map(|header| (header, self.now.at));
                     !is_limited
                 }

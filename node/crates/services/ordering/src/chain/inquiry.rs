@@ -3,21 +3,20 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use weft_config::PeerAddress;
 use weft_engine::Millis;
 use weft_protos::common::BlockHeader;
 use weft_types::BlockNumber;
-
-use crate::store::is_own_peer;
 
 /// The longest wait for silent peers, milliseconds.
 pub(super) const HOLD: u64 = 10_000;
 
 /// The questions to the peers of one channel.
 pub(super) struct Inquiry {
-    /// The peers, each written as a [`weft_config::PeerAddress`].
-    pub peers: Arc<[String]>,
+    /// All peers.
+    pub peers: Arc<[PeerAddress]>,
     /// The peers that may have later blocks.
-    pub open: BTreeSet<String>,
+    pub open: BTreeSet<PeerAddress>,
     /// The end of the wait for them.
     pub hold: Option<Millis>,
     /// The height at the end of that wait.
@@ -32,7 +31,7 @@ pub(super) struct Inquiry {
 
 impl Inquiry {
     /// The inquiry of an orderer that starts.
-    pub fn begin(peers: Arc<[String]>, now: Millis) -> Self {
+    pub fn begin(peers: Arc<[PeerAddress]>, now: Millis) -> Self {
         let hold = (!peers.is_empty()).then(|| now.plus(HOLD));
         let open = peers.iter().cloned().collect();
         Self { peers, open, hold, held_to: 0, next: Some(now), later: None, is_heard: false }
@@ -40,9 +39,9 @@ impl Inquiry {
 
     /// Replaces the peers. The owner's new ones are asked, and not waited for. Another member names new
     /// ones whenever it likes, so those count from the next start on.
-    pub fn set_peers(&mut self, peers: Vec<String>, now: Millis) {
+    pub fn set_peers(&mut self, peers: Vec<PeerAddress>, now: Millis) {
         self.open.retain(|peer| peers.contains(peer));
-        let is_new = |peer: &&String| is_own_peer(peer) && !self.peers.contains(peer);
+        let is_new = |peer: &&PeerAddress| peer.is_own && !self.peers.contains(peer);
         self.open.extend(peers.iter().filter(is_new).cloned());
         self.next = self.next.map(|_| now);
         self.peers = peers.into();

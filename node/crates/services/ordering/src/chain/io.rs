@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use weft_config::Bundle;
 use weft_config::evidence::Equivocation;
+use weft_config::{Bundle, PeerAddress};
 use weft_crypto::Suite;
 use weft_engine::partition::{Reply, Request};
 use weft_engine::{ConsenterSignature, Lane, LogWrite, Millis, NodeId, Persist, Puzzle, Statement};
@@ -12,6 +12,7 @@ use weft_ledger::kv::Durability;
 use weft_protos::common::{Block, BlockHeader};
 use weft_types::{BlockNumber, Timestamp};
 
+use super::offer::Proof;
 use crate::assembler::AssembledBlock;
 use crate::consenters::ClusterView;
 use crate::outcome::{Loss, Outcome};
@@ -75,16 +76,16 @@ pub enum Answer {
 
 /// A command. This orderer's administrator gives all of them except an offer.
 pub enum Command {
-    /// These are the [peers](weft_config::PeerAddress) to compare the ledger with.
-    Peers(Vec<String>),
+    /// These are the peers to compare the ledger with.
+    Peers(Vec<PeerAddress>),
     /// Take no part in consensus until [`Command::Resume`], also after a restart.
     Suspend,
     /// Add the next block to a suspended channel.
     Append(Block),
     /// Discard the log of a suspended channel, and begin again.
     Resume(Resumption),
-    /// Somebody has offered this block, and it is [verified](super::Outset::verify).
-    Offer(BlockHeader),
+    /// Somebody has offered this block.
+    Offer(Proof),
 }
 
 /// The result of [`Effect::AskPeers`].
@@ -92,7 +93,7 @@ pub struct PeerAnswers {
     /// The block that was asked for.
     pub number: BlockNumber,
     /// The answers, each with the peer's address.
-    pub answers: Vec<(String, PeerAnswer)>,
+    pub answers: Vec<(PeerAddress, PeerAnswer)>,
     /// The [height](crate::standing::quorum_height) of the consenters that order, if they are a quorum.
     pub quorum_height: Option<u64>,
 }
@@ -179,13 +180,15 @@ pub enum Effect {
     /// Store the block that the chain has to lead to; `None` once the chain has reached it.
     JoinBlock(Option<Block>),
     /// Store those peers.
-    Peers(Vec<String>),
+    Peers(Vec<PeerAddress>),
+    /// Store the number of the first block for which offers count.
+    OffersFrom(BlockNumber),
     /// Store that the channel is suspended, with the header of an offered block that it lacks.
     Suspend(Option<BlockHeader>),
     /// End the suspension, and delete the engine's log in the same write.
     Resume(Resumption),
     /// Ask these peers for the header of a block.
-    AskPeers { peers: Vec<String>, number: BlockNumber },
+    AskPeers { peers: Vec<PeerAddress>, number: BlockNumber },
     /// Store the proof that a consenter lied.
     Convict(Box<Equivocation>),
     /// Publish the configuration that is in force from here on.

@@ -25,7 +25,7 @@
 //! | `stored` | the stored state of a channel |
 //! | `state` | the core's state: [`Core`] |
 //! | `role` | this node's role: consenter with an engine, or follower; its removal |
-//! | `inquiry`, `outset`, `doubt`, `commands` | a ledger that is an old copy: finding that out, and continuing it |
+//! | `inquiry`, `offer`, `doubt`, `commands` | a ledger that is an old copy: finding that out, and continuing it |
 //! | `order` | envelopes: into batches, to the engine, or to the leader |
 //! | `apply` | the engine's actions, and blocks of other orderers |
 //! | `sign`, `cores`, `hashed` | proposed blocks: writing, examining and signing them |
@@ -49,8 +49,8 @@ mod hashed;
 mod hold;
 mod inquiry;
 mod io;
+mod offer;
 mod order;
-mod outset;
 mod pace;
 mod pool;
 mod role;
@@ -65,7 +65,7 @@ pub use error::ChainError;
 pub use io::{
     Answer, Command, Effect, Input, Loaded, Now, PeerAnswer, PeerAnswers, Submit, Ticket,
 };
-pub use outset::Outset;
+pub use offer::{Offered, Proof};
 pub use state::{Core, View};
 pub use status::{ChannelStatus, Doubt};
 pub use stored::Stored;

@@ -22,7 +22,6 @@ use super::error::ChainError;
 use super::hashed::Hashed;
 use super::inquiry::Inquiry;
 use super::io::{Effect, Input, Now, Ticket};
-use super::outset::Outset;
 use super::pool::Pool;
 use super::status::{ChannelStatus, Doubt};
 use super::stored::Stored;
@@ -122,9 +121,10 @@ pub struct Core {
     pub(super) starting: Option<Starting>,
     pub(super) eviction: EvictionCheck,
     pub(super) inquiry: Inquiry,
-    pub(super) outset: Outset,
-    /// The header of an offered block, while the chain lacks it.
-    pub(super) offered: Option<BlockHeader>,
+    /// The first block for which offers count; `None` until this node has been a consenter.
+    pub(super) offers_from: Option<BlockNumber>,
+    /// The header of an offered block while the chain lacks it, and when it was offered.
+    pub(super) offered: Option<(BlockHeader, Millis)>,
     /// The keys with which the engine started, while the config has others for this consenter.
     pub(super) unlisted_keys: Option<NodeIdentity>,
     pub(super) is_suspended: bool,
@@ -190,8 +190,8 @@ impl Core {
             eviction: EvictionCheck { pending: false, next: now.at, heard: now.at, returns: false },
             unlisted_keys: None,
             inquiry: Inquiry::begin(stored.peers.into(), now.at),
-            outset: stored.outset,
-            offered: stored.offered,
+            offers_from: stored.offers_from,
+            offered: stored.offered.map(|header| (header, now.at)),
             is_suspended: stored.is_suspended,
             later: None,
             linked: None,
@@ -266,6 +266,7 @@ impl Core {
     /// [`ChainError`] ends the channel.
     pub fn drain(&mut self, now: Now) -> Result<Vec<Effect>, ChainError> {
         self.now = now;
+        self.watch_offers();
         self.watch_leader()?;
         self.expel();
         if self.pool.is_some() || self.is_leaderless() {
@@ -437,8 +438,8 @@ impl Core {
             has_unlisted_keys: engine.is_some() && self.unlisted_keys.is_some(),
             doubt,
             peers: Arc::clone(&self.inquiry.peers),
-            outset: self.outset.clone(),
-            offered: self.offered.as_ref().map(|header| header.number),
+            offered: self.offered.as_ref().map(|(header, _)| header.number),
+            is_offer_overdue: self.is_offer_overdue(),
             failure: None,
         };
         let lost = engine.as_ref().and_then(|engine| engine.leaderless_since);

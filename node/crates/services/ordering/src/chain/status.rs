@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use weft_channels::Cure;
+use weft_config::PeerAddress;
 use weft_config::evidence::Equivocation;
 use weft_engine::NodeId;
 use weft_types::BlockNumber;
 
-use super::outset::Outset;
 use crate::consenters::Relation;
 
 /// Why an orderer orders nothing while its ledger may be an old copy.
@@ -65,11 +65,11 @@ pub struct ChannelStatus {
     /// Whether its ledger is in doubt.
     pub doubt: Option<Doubt>,
     /// The peers that it compares its ledger with.
-    pub peers: Arc<[String]>,
-    /// The blocks that an offered one may follow.
-    pub outset: Outset,
+    pub peers: Arc<[PeerAddress]>,
     /// The number of an offered block that it lacks.
     pub offered: Option<BlockNumber>,
+    /// Whether that block should have come by now.
+    pub is_offer_overdue: bool,
     /// Why the channel stopped, and what can help.
     pub failure: Option<(String, Cure)>,
 }
@@ -93,8 +93,8 @@ impl ChannelStatus {
             has_unlisted_keys: false,
             doubt: None,
             peers: Arc::default(),
-            outset: Outset::default(),
             offered: None,
+            is_offer_overdue: false,
             failure,
         }
     }

@@ -1,15 +1,15 @@
 //! The stored state of a channel.
 
 use bytes::Bytes;
-use weft_config::Bundle;
 use weft_config::block as config_block;
 use weft_config::evidence::Equivocation;
+use weft_config::{Bundle, PeerAddress};
 use weft_ledger::block_store::Tip;
 use weft_protos::common::{Block, BlockHeader};
+use weft_types::BlockNumber;
 use weft_types::block::metadata::{self, MetadataError};
 
 use super::error::ChainError;
-use super::outset::Outset;
 use crate::consenters;
 use crate::store::ChainStore;
 
@@ -28,11 +28,11 @@ pub struct Stored {
     /// The stored proof against consenters, former ones among them.
     pub(super) equivocations: Vec<Equivocation>,
     /// The peers to compare the ledger with.
-    pub(super) peers: Vec<String>,
+    pub(super) peers: Vec<PeerAddress>,
     pub(super) is_suspended: bool,
     /// The header of an offered block that a suspended chain lacks.
     pub(super) offered: Option<BlockHeader>,
-    pub(super) outset: Outset,
+    pub(super) offers_from: Option<BlockNumber>,
 }
 
 /// The consenter metadata of a block.
@@ -66,10 +66,7 @@ impl Stored {
         let peers = store.peers().map_err(ChainError::Store)?;
         let is_suspended = store.is_suspended().map_err(ChainError::Store)?;
         let offered = store.offered().map_err(ChainError::Store)?;
-        let outset = match join_block {
-            Some(_) => Outset::default(),
-            None => Outset::at(&tip, store.given_up().map_err(ChainError::Store)?),
-        };
+        let offers_from = store.offers_from().map_err(ChainError::Store)?;
         let stored = Self {
             bundle,
             join_block,
@@ -81,7 +78,7 @@ impl Stored {
             peers,
             is_suspended,
             offered,
-            outset,
+            offers_from,
         };
         // On the way to its join block a chain may pass a type that no orderer runs any more.
         let is_current = stored.tip.height > 0 && stored.joined.is_none();

@@ -1,6 +1,6 @@
 //! An old copy is offered a block of the channel, by a peer that its config does not name.
 
-use weft_ordering::chain::{Command, Doubt};
+use weft_ordering::chain::{Command, Doubt, Offered, Proof};
 use weft_ordering::store::Resumption;
 use weft_protos::common::{Block, BlockHeader};
 
@@ -41,8 +41,18 @@ impl Single {
     /// Whether the block was found to be proof.
     fn offer(&mut self, block: Block) -> bool {
         let bundle = fixture::bundle(&self.store.block(0).unwrap().unwrap());
-        let header = self.core.view().status.outset.verify(&bundle, block);
-        header.map(|header| self.command(Command::Offer(header))).is_some()
+        let Offered::Proof(proof) = Offered::judge(&self.store, &bundle, block).unwrap() else {
+            return false;
+        };
+        self.command(Command::Offer(proof));
+        true
+    }
+
+    fn offer_of_next(&self) -> Command {
+        let tip = self.store.tip();
+        let header =
+            BlockHeader { number: tip.height, previous_hash: tip.last_hash, ..Default::default() };
+        Command::Offer(Proof { header, is_contradicted: false })
     }
 
     fn restart(&mut self) {
@@ -84,6 +94,38 @@ fn a_fork_that_has_begun_stays_stopped_until_a_person_accepts_the_loss() {
 }
 
 #[test]
+fn an_offer_stops_a_fork_after_a_restart_and_many_blocks() {
+    let (channel, mut copy) = channel_and_copy();
+    copy.order(&Vec::from_iter(10..40));
+    copy.restart();
+    copy.order(&[7]);
+    assert!(copy.offer(channel.block(2)));
+    assert_eq!(copy.doubt_and_offer(), (Some(Doubt::Suspended), Some(2)));
+}
+
+#[test]
+fn an_offer_that_was_judged_before_the_loss_was_accepted_stops_nobody() {
+    let (lost, mut copy) = channel_and_copy();
+    copy.order(&[7]);
+    copy.command(Command::Suspend);
+    copy.command(Command::Resume(Resumption { is_loss_accepted: true, ..Resumption::default() }));
+    let header = lost.block(2).header.unwrap();
+    copy.command(Command::Offer(Proof { header, is_contradicted: true }));
+    assert_eq!(copy.doubt_and_offer(), (None, None));
+}
+
+#[test]
+fn a_follower_doubts_its_ledger_only_if_an_offered_block_does_not_come() {
+    let mut single = Single::of(Kind::Raft, 3, 1);
+    single.pass(1);
+    single.give(Input::Probed { ahead: false }).unwrap();
+    single.command(single.offer_of_next());
+    assert_eq!(single.doubt_and_offer(), (None, Some(1)));
+    single.pass(20_000);
+    assert_eq!(single.doubt_and_offer(), (Some(Doubt::Outdated { block: 1 }), Some(1)));
+}
+
+#[test]
 fn a_suspended_copy_resumes_once_it_has_the_offered_block() {
     let (channel, mut copy) = channel_and_copy();
     copy.command(Command::Suspend);
@@ -116,8 +158,9 @@ fn a_block_that_was_given_up_or_proves_nothing_stops_nobody() {
 fn a_byzantine_leader_cannot_stop_the_others_with_a_block_that_it_withholds() {
     let mut single = Single::new(Kind::Bft, 4);
     single.pass(0);
-    let previous_hash = single.core.view().status.outset.hashes()[0].clone();
-    single.command(Command::Offer(BlockHeader { number: 1, previous_hash, ..Default::default() }));
+    single.command(single.offer_of_next());
+    assert!(!single.core.view().status.is_offer_overdue);
     single.pass(20_000);
     assert_eq!(single.doubt_and_offer(), (None, Some(1)));
+    assert!(single.core.view().status.is_offer_overdue, "it does not look healthy either");
 }

@@ -493,6 +493,7 @@ impl World {
             | Effect::Convict(_)
             | Effect::DeleteLog
             | Effect::Peers(_)
+            | Effect::OffersFrom(_)
             | Effect::Suspend(_)
             | Effect::Resume(_)
             | Effect::JoinBlock(_) => {}
