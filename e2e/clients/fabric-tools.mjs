@@ -116,6 +116,7 @@ scenario("Fabric's configuration", async (check) => {
             GENERAL_TLS_PRIVATEKEY: orderer.file('tls/server.key'),
             GENERAL_TLS_ROOTCAS: `[${tlsCa('ordering')}]`,
             ADMIN_LISTENADDRESS: `127.0.0.1:${orderer.secondPort}`,
+            ADMIN_TLS_CLIENTROOTCAS: `[${tlsCa('ordering')}]`,
             FILELEDGER_LOCATION: orderer.file('data'),
         });
         startFromSample(peer, 'CORE', {
