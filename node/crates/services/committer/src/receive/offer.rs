@@ -41,7 +41,7 @@ async fn to_one(channel: &Channel, source: &dyn BlockSource, orderer: &ServerEnd
 }
 
 /// The search for the last block that follows one of the orderer's. It goes back from the newest in
-/// growing steps, because a fork is usually recent, and the orderer may have pruned early blocks.
+/// growing steps, because a fork is usually recent.
 struct Search {
     /// The blocks that may still be that one.
     open: Range<BlockNumber>,

@@ -25,7 +25,7 @@ use crate::store::{ChainStore, StoreError};
 pub enum Offered {
     /// The chain lacks the block before it.
     Unlinked,
-    /// It follows a block of the chain, and proves nothing.
+    /// It follows a block of the chain or a pruned one, and proves nothing.
     Harmless,
     /// The orderers have signed it, and the chain lacks it.
     Proof(Proof),
@@ -50,10 +50,14 @@ impl Offered {
         let blocks = store.as_ref();
         let number_of = |hash: &[u8]| blocks.number_by_hash(hash).map_err(StoreError::Blocks);
         let Some(header) = &block.header else { return Ok(Self::Unlinked) };
+        // Pruned blocks have no hashes here, and the search has to go on after them.
+        if (1..=blocks.first_kept()).contains(&header.number) {
+            return Ok(Self::Harmless);
+        }
         if number_of(&header.previous_hash)?.is_none_or(|previous| previous + 1 != header.number) {
             return Ok(Self::Unlinked);
         }
-        let first = store.offers_from()?.unwrap_or(store.height()).max(blocks.first_kept());
+        let first = store.offers_from()?.unwrap_or(store.height());
         let is_known = number_of(&header_hash(newest.suite(), header))?.is_some();
         if header.number < first || is_known || !is_signed(newest, &block) {
             return Ok(Self::Harmless);
