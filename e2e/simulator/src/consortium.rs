@@ -124,7 +124,7 @@ impl Consortium {
             genesis_hash: self.net.now().committed[0].to_string(),
             orderers: founder.manifest.orderers.iter().map(|one| one.endpoint.clone()).collect(),
             tls_roots: vec![founder.ordering.tls_ca.certificate().clone()],
-            tls_root_owners: Vec::new(),
+            inviter_roots: vec![founder.ordering.tls_ca.certificate().fingerprint()],
         });
         let newcomer = Box::new(papers.answer());
         self.propose(|at| Decision::Admit { newcomer, at });

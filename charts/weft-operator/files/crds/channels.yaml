@@ -203,6 +203,13 @@ spec:
                     description: Hash of the genesis block's header, hexadecimal. No other block is accepted.
                     pattern: ^[0-9a-f]{64}$
                     type: string
+                  inviterRoots:
+                    description: |-
+                      The SHA-256 fingerprints of the CAs in `tlsRoots` that the inviter has chosen. They are trusted
+                      only until this owner has the config that admits it. Any other is trusted for all nodes.
+                    items:
+                      type: string
+                    type: array
                   orderers:
                     description: '`host:port` of orderers to ask first. Later the channel''s config names them.'
                     items:
@@ -211,15 +218,6 @@ spec:
                     maxItems: 100
                     minItems: 1
                     type: array
-                  tlsRootOwners:
-                    additionalProperties:
-                      items:
-                        type: string
-                      type: array
-                    description: |-
-                      By MSP id, the SHA-256 fingerprints of an organization's CAs in `tlsRoots`. Such a CA is trusted
-                      only for that organization's nodes, and any other for all nodes.
-                    type: object
                   tlsRoots:
                     description: The TLS CAs of those orderers, in PEM.
                     maxLength: 200000

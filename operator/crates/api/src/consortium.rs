@@ -22,10 +22,10 @@ pub struct InvitationSpec {
     /// The TLS CAs of those orderers, in PEM.
     #[schemars(length(min = 1, max = 200_000))]
     pub tls_roots: String,
-    /// By MSP id, the SHA-256 fingerprints of an organization's CAs in `tlsRoots`. Such a CA is trusted
-    /// only for that organization's nodes, and any other for all nodes.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub tls_root_owners: BTreeMap<String, Vec<String>>,
+    /// The SHA-256 fingerprints of the CAs in `tlsRoots` that the inviter has chosen. They are trusted
+    /// only until this owner has the config that admits it. Any other is trusted for all nodes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub inviter_roots: Vec<String>,
 }
 
 /// The capability that a channel demands of all its nodes.

@@ -35,12 +35,15 @@ struct Organization {
     admin: Option<Actor>,
 }
 
-/// Whose the CAs and the orderers elsewhere are, by the invitation and the configs that are trusted.
+/// Whose the CAs and the orderers elsewhere are, by the configs that are trusted.
 #[derive(Clone, Default)]
 struct Owners {
     /// By fingerprint.
     of_cas: BTreeMap<Digest, BTreeSet<MspId>>,
     of_orderers: BTreeMap<Endpoint, BTreeSet<MspId>>,
+    /// The CAs that an inviter has chosen, and whether a config has this owner and so is later.
+    of_inviter: BTreeSet<Digest>,
+    is_admitted: bool,
 }
 
 impl Owners {
@@ -74,10 +77,14 @@ impl Owners {
         }
     }
 
-    /// A CA that neither a config nor the invitation gives to anybody is the owner's own choice.
+    /// Whether a CA vouches for a node of these owners, or of unknown ones. One that no config has is the
+    /// owner's own choice, unless it is the inviter's.
     fn vouches(&self, ca: &Certificate, owners: &[&MspId]) -> bool {
-        let listers = self.of_cas.get(&ca.fingerprint());
-        listers.is_none_or(|listers| owners.iter().any(|owner| listers.contains(*owner)))
+        let ca = ca.fingerprint();
+        match self.of_cas.get(&ca) {
+            Some(listers) => owners.is_empty() || owners.iter().any(|id| listers.contains(*id)),
+            None => !(self.is_admitted && self.of_inviter.contains(&ca)),
+        }
     }
 }
 
@@ -209,10 +216,13 @@ impl Access {
         let mut access = self.asking_elsewhere(organization, roots(&orders));
         access.ask_as(PEERS_ELSEWHERE, organization, roots(&is_member));
         access.owners.learn(bundle, &cas);
+        access.owners.is_admitted |= self.organizations.get(organization).is_some_and(|it| {
+            cas.iter().any(|(owner, ca)| **owner == it.msp_id && it.roots.contains(ca))
+        });
         access
     }
 
-    /// Trusts an invitation's CAs for their owners' nodes elsewhere. They may be later than any config here.
+    /// Trusts an invitation's CAs for all nodes elsewhere. They may be later than any config here.
     #[must_use]
     pub fn trusting_invitation(
         &self,
@@ -220,10 +230,8 @@ impl Access {
         invitation: Option<&Invitation>,
     ) -> Access {
         let mut access = self.clone();
-        if let Some(Invitation { tls_roots, tls_root_owners, .. }) = invitation {
-            for (ca, owner) in tls_root_owners {
-                access.owners.of_cas.entry(*ca).or_default().insert(owner.clone());
-            }
+        if let Some(Invitation { tls_roots, inviter_roots, .. }) = invitation {
+            access.owners.of_inviter.extend(inviter_roots);
             access.ask_as(ELSEWHERE, organization, tls_roots.clone());
             access.ask_as(PEERS_ELSEWHERE, organization, tls_roots.clone());
         }
@@ -431,7 +439,7 @@ impl Access {
     fn roots(&self, node: &NodeRef) -> Vec<Certificate> {
         let owners = self.owners.of(node);
         let all = self.organizations.get(&node.organization).into_iter().flat_map(|it| &it.roots);
-        all.filter(|ca| owners.is_empty() || self.owners.vouches(ca, &owners)).cloned().collect()
+        all.filter(|ca| self.owners.vouches(ca, &owners)).cloned().collect()
     }
 }
 
@@ -493,18 +501,32 @@ mod tests {
             assert_eq!(access.roots(&orderer), [ca(&network.orderer_org)]);
             let peer = access.elsewhere_as(NodeKind::Peer, address.clone(), partner.msp_id.clone());
             assert_eq!(access.roots(&peer), [ca(partner)]);
-
-            // No config has the rival's earlier CA any more.
-            let earlier = ca(&Org::new("RivalMSP"));
-            let invitation = Invitation {
-                genesis_hash: String::new(),
-                orderers: Vec::new(),
-                tls_root_owners: vec![(earlier.fingerprint(), rival.msp_id.clone())],
-                tls_roots: vec![earlier],
-            };
-            let access = access.trusting_invitation("own", Some(&invitation));
-            assert_eq!(access.roots(&orderer), [ca(&network.orderer_org)]);
-            assert_eq!(access.roots(&peer), [ca(partner)]);
         }
+    }
+
+    #[test]
+    fn an_inviters_cas_count_only_until_the_admission() {
+        use weft_testkit::{Network, Org};
+
+        let network = Network::new(2, 1);
+        let ca = |org: &Org| org.tls_ca.certificate().clone();
+        let [planted, chosen] = ["PlantedMSP", "ChosenMSP"].map(|id| ca(&Org::new(id)));
+        let invitation = Invitation {
+            genesis_hash: String::new(),
+            orderers: Vec::new(),
+            tls_roots: vec![planted.clone(), chosen.clone()],
+            inviter_roots: vec![planted.fingerprint()],
+        };
+        let trusted = |own: &Org| {
+            let access = Access::default()
+                .with_organization("own", own.msp_id.clone(), vec![ca(own)], None)
+                .trusting_invitation("own", Some(&invitation))
+                .trusting("own", &network.bundle("supply"));
+            let orderer =
+                access.elsewhere(network.orderers[0].endpoint.clone(), own.msp_id.clone());
+            [&planted, &chosen].map(|ca| access.roots(&orderer).contains(ca))
+        };
+        assert_eq!(trusted(&Org::new("NewcomerMSP")), [true, true]);
+        assert_eq!(trusted(network.org(2)), [false, true]);
     }
 }

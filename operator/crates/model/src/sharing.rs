@@ -124,8 +124,8 @@ pub struct Invitation {
     pub orderers: Vec<Endpoint>,
     /// Their TLS CAs.
     pub tls_roots: Vec<Certificate>,
-    /// The fingerprints of those CAs that vouch for one organization only, each with its id.
-    pub tls_root_owners: Vec<(Digest, MspId)>,
+    /// The fingerprints of those that count only until this owner's admission.
+    pub inviter_roots: Vec<Digest>,
 }
 
 /// One decision of an owner.

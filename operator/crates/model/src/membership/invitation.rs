@@ -163,8 +163,6 @@ struct Content {
     inviter: String,
     orderers: Vec<String>,
     tls_roots: String,
-    #[serde(default)]
-    tls_root_owners: BTreeMap<String, Vec<String>>,
     members: Vec<String>,
     taken: Vec<String>,
     terms: Terms,
@@ -198,7 +196,6 @@ impl InvitationFile {
             inviter: msp::encode(&inviter.org.msp),
             orderers: orderers(bundle),
             tls_roots: tls_roots(bundle),
-            tls_root_owners: tls_root_owners(bundle),
             members: members.iter().map(MspId::to_string).collect(),
             taken: bundle.organizations().iter().map(|org| org.msp_id.to_string()).collect(),
             terms,
@@ -218,7 +215,7 @@ impl InvitationFile {
                 genesis_hash,
                 orderers: orderers(bundle),
                 tls_roots: tls_roots(bundle),
-                tls_root_owners: tls_root_owners(bundle),
+                inviter_roots: Vec::new(),
             },
             inviter: member.clone(),
             identity_crypto: terms.crypto,
@@ -263,7 +260,7 @@ impl InvitationFile {
                 genesis_hash: content.subject.genesis_hash,
                 orderers: orderers.iter().map(ToString::to_string).collect(),
                 tls_roots: roots.iter().map(Certificate::pem).collect(),
-                tls_root_owners: content.tls_root_owners,
+                inviter_roots: roots.iter().map(|ca| ca.fingerprint().to_string()).collect(),
             },
             inviter: inviter.id().clone(),
             identity_crypto: crypto(inviter.root_certificates()),
@@ -303,23 +300,12 @@ fn orderers(bundle: &Bundle) -> Vec<String> {
     addresses
 }
 
-/// The TLS CAs of the orderers, each with its organization.
-fn tls_cas(bundle: &Bundle) -> impl Iterator<Item = (&MspId, Certificate)> {
-    let orders = |id: &MspId| bundle.orderer().is_some_and(|group| group.org_of(id).is_some());
-    let pems = bundle.tls_cas().into_iter().filter(move |(owner, _)| orders(owner));
-    pems.filter_map(|(owner, pem)| Some((owner, Certificate::from_channel_pem(pem).ok()?)))
-}
-
 fn tls_roots(bundle: &Bundle) -> String {
-    tls_cas(bundle).map(|(_, ca)| ca.pem()).collect()
-}
-
-fn tls_root_owners(bundle: &Bundle) -> BTreeMap<String, Vec<String>> {
-    let mut owners: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for (owner, ca) in tls_cas(bundle) {
-        owners.entry(owner.to_string()).or_default().push(ca.fingerprint().to_string());
-    }
-    owners
+    let orgs = bundle.orderer().into_iter().flat_map(|group| group.orgs.values());
+    let pems =
+        orgs.flat_map(|found| [found.org.tls_root_certs(), found.org.tls_intermediate_certs()]);
+    let cas = pems.flatten().filter_map(|pem| Certificate::from_channel_pem(pem).ok());
+    cas.map(|ca| ca.pem()).collect()
 }
 
 fn msp_ids(names: &[String]) -> Result<Vec<MspId>, MembershipError> {

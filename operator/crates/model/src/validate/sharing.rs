@@ -114,15 +114,11 @@ impl Checker {
         if tls_roots.is_empty() {
             self.problem(object, field, "must have a certificate in PEM");
         }
-        let mut tls_root_owners = Vec::new();
-        for (id, fingerprints) in &spec.tls_root_owners {
-            let owner = self.take(object, "spec.invitation.tlsRootOwners", MspId::new(id))?;
-            let cas = tls_roots.iter().map(Certificate::fingerprint);
-            let own = cas.filter(|ca| fingerprints.contains(&ca.to_string()));
-            tls_root_owners.extend(own.map(|ca| (ca, owner.clone())));
-        }
+        let fingerprints = tls_roots.iter().map(Certificate::fingerprint);
         Some(Invitation {
-            tls_root_owners,
+            inviter_roots: fingerprints
+                .filter(|ca| spec.inviter_roots.contains(&ca.to_string()))
+                .collect(),
             genesis_hash: spec.genesis_hash.clone(),
             orderers: orderers.into_iter().collect::<Option<_>>()?,
             tls_roots,

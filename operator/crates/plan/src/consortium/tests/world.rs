@@ -82,7 +82,7 @@ impl World {
             genesis_hash: GENESIS.to_owned(),
             orderers: Vec::new(),
             tls_roots: Vec::new(),
-            tls_root_owners: Vec::new(),
+            inviter_roots: Vec::new(),
         };
         for newcomer in &mut owners[1..] {
             newcomer.manifest.sharing.invitation = Some(invitation.clone());
