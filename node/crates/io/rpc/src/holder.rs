@@ -36,9 +36,10 @@ struct IdentityOwner {
 /// Whose share something is.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Holder {
-    /// Clients with TLS certificates from one CA of the node's own files, or from the CAs that the same
-    /// several organizations list.
+    /// Clients with TLS certificates from one CA of the node's own files.
     Authority(Digest),
+    /// Clients with TLS certificates from the CAs that these organizations of several companies list.
+    Shared(Arc<[MspId]>),
     /// An organization by its MSP id, which has proved that it is the caller.
     Organization(Arc<str>),
     /// The organization that has signed a message. Whoever has seen the message can send it again, so
@@ -70,25 +71,28 @@ impl Holder {
     }
 
     /// The holder for a signer's message from this caller. It is the signer's organization if the caller
-    /// is of its company, or has a CA that no single company lists.
+    /// has a CA of that organization, or of the node's own files.
     #[must_use]
-    pub fn sent_by(self, caller: &Self) -> Self {
-        match (self, caller) {
-            (Self::Signer(id), Self::Authority(_)) => Self::Organization(id),
-            (Self::Signer(id), Self::Organization(own)) if company_of(&id) == company_of(own) => {
-                Self::Organization(id)
-            }
-            (holder, _) => holder,
-        }
+    pub fn sent_by(self, caller: Option<&Self>) -> Self {
+        let Self::Signer(signer) = self else { return self };
+        let is_present = match caller {
+            Some(Self::Authority(_)) => true,
+            Some(Self::Shared(listers)) => listers.iter().any(|id| id.as_str() == &*signer),
+            Some(Self::Organization(own)) => *own == signer,
+            Some(Self::Signer(_) | Self::Address(_)) | None => false,
+        };
+        if is_present { Self::Organization(signer) } else { Self::Signer(signer) }
     }
 
     /// Its group: a company's organizations are one, and so are all signers.
     #[must_use]
     pub fn group(&self) -> Option<Group> {
         match self {
-            Self::Organization(msp_id) => Some(company_of(msp_id)),
+            Self::Organization(msp_id) => {
+                Some(COMPANIES.read().get(msp_id).unwrap_or(msp_id).clone())
+            }
             Self::Signer(_) => Some(SIGNERS.clone()),
-            Self::Authority(_) | Self::Address(_) => None,
+            Self::Authority(_) | Self::Shared(_) | Self::Address(_) => None,
         }
     }
 
@@ -117,10 +121,6 @@ impl Holder {
     }
 }
 
-fn company_of(msp_id: &Arc<str>) -> Group {
-    COMPANIES.read().get(msp_id).unwrap_or(msp_id).clone()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -147,7 +147,10 @@ mod tests {
     fn replayed_messages_take_nothing_from_their_signers_own_connections() {
         let slots = Slots::new("streams", 1000);
         let replayer = Holder::organization(&id("ReplayMSP"));
-        let sent = |signer: &str, caller: &Holder| Holder::Signer(signer.into()).sent_by(caller);
+        let sent =
+            |signer: &str, caller: &Holder| Holder::Signer(signer.into()).sent_by(Some(caller));
+        let two_msps = Holder::Shared([id("ReplayMSP"), id("ReplayOrdererMSP")].into());
+        assert_eq!(sent("A", &two_msps), sent("A", &replayer));
         let _held = ["A", "B", "C", "D", "E"].map(|signer| fill(&slots, &sent(signer, &replayer)));
         assert!(fill(&slots, &sent("A", &Holder::organization(&id("A")))).len() > 80);
     }

@@ -78,10 +78,12 @@ pub fn has_records(bundle: &Bundle) -> bool {
 }
 
 /// The organizations of orderers that name a member as their company, each with the first such member.
+/// There are none where they could name any member alone.
 #[must_use]
 pub fn of_orderers(bundle: &Bundle) -> Vec<(&MspId, MspId)> {
     let is_member = |id: &MspId| bundle.application().is_some_and(|it| it.org_of(id).is_some());
-    let ordering = parts(bundle).into_iter().filter(|part| part.section == keys::ORDERER);
+    let is_checked = has_records(bundle);
+    let ordering = parts(bundle).into_iter().filter(|it| is_checked && it.section == keys::ORDERER);
     let named = |part: Part<'_>| part.company().into_iter().find(is_member);
     ordering.filter_map(|part| Some((&part.org.msp_id, named(part)?))).collect()
 }

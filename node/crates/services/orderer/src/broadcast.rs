@@ -157,9 +157,10 @@ impl BroadcastService {
             remember_valid(&Vec::from_iter(signed));
         }
         let share = started.elapsed().div_f64(parsed.len().max(1) as f64);
+        let caller = call.map(Call::holder);
         let mut validated = Vec::with_capacity(parsed.len());
         for envelope in parsed {
-            let one = self.validate(envelope, share).await;
+            let one = self.validate(envelope, caller.as_ref(), share).await;
             let refused = one.checked.is_err();
             validated.push(one);
             if refused {
@@ -193,11 +194,12 @@ impl BroadcastService {
     async fn validate(
         &self,
         envelope: Result<ParsedEnvelope, EnvelopeError>,
+        caller: Option<&Holder>,
         spent: Duration,
     ) -> Validated {
         let started = Instant::now();
         let mut record = Record::new(self.metrics.clone());
-        let checked = self.check(envelope, &mut record).await;
+        let checked = self.check(envelope, caller, &mut record).await;
         record.validated = spent + started.elapsed();
         Validated { checked, record }
     }
@@ -216,21 +218,17 @@ impl BroadcastService {
         let lacks_channel = matches!(checked, Err(Rejection::UnknownChannel { .. }));
         let outcome = match checked {
             Ok((channel, checked)) => {
-                let signer = Holder::signer(&checked.creator);
                 if slot.is_none() {
-                    let holder = call.map_or(Ok(signer.clone()), |call| call.own(&signer))?;
+                    let sender = &checked.sender;
+                    let holder = call.map_or(Ok(sender.clone()), |call| call.own(sender))?;
                     *slot = Some(self.slots.enter(&holder)?);
                 }
-                let sender = match call {
-                    Some(call) => signer.sent_by(&call.holder()),
-                    None => signer,
-                };
                 let throttle = &self.registrar.context().budgets.throttle;
-                let delay = throttle.delay(&checked.creator, record.submitted);
+                let delay = throttle.delay(&checked.sender, &checked.creator, record.submitted);
                 if !delay.is_zero() {
                     tokio::time::sleep(delay).await;
                 }
-                let claim = channel.claim(&checked, sender);
+                let claim = channel.claim(&checked);
                 match room_for(claim, bytes, call).await {
                     Some(room) => channel.submit(checked, room),
                     None => Pending::Ready((Status::ServiceUnavailable, NO_ROOM.to_owned())),
@@ -258,6 +256,7 @@ impl BroadcastService {
     async fn check(
         &self,
         envelope: Result<ParsedEnvelope, EnvelopeError>,
+        caller: Option<&Holder>,
         record: &mut Record,
     ) -> Result<(Arc<Channel>, Checked), Rejection> {
         let parsed = envelope.map_err(Rejection::Malformed)?;
@@ -273,7 +272,7 @@ impl BroadcastService {
         record.channel = channel.id().as_str().to_owned();
         record.kind = header.header_type().map_or("UNKNOWN", |kind| HeaderType::as_str_name(&kind));
         let class = msgprocessor::classify(&parsed)?;
-        match channel.check(parsed, class).await {
+        match channel.check(parsed, class, caller).await {
             Ok(checked) => Ok((channel, checked)),
             // Gateways take a refusal as final, and a consenter may accept the envelope.
             Err(_) if channel.only_follows() => {

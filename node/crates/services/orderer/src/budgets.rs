@@ -51,11 +51,13 @@ pub struct Submitter {
     pub(crate) sender: Holder,
     /// An envelope from another consenter cannot wait, so it does not compete with those that can.
     pub(crate) is_forwarded: bool,
+    /// A company's channels of consortia count together. Elsewhere stuck channels should leave more.
+    pub(crate) is_of_consortium: bool,
 }
 
 impl Submitter {
     fn group(&self) -> Option<Group> {
-        self.sender.group()
+        self.sender.group().filter(|_| self.is_of_consortium)
     }
 }
 
@@ -210,7 +212,11 @@ mod tests {
             let channel = ChannelId::new(&format!("c{channel}")).unwrap();
             let sender = Holder::Organization(sender.into());
             budgets
-                .claim(Submitter { channel, sender, is_forwarded: false }, is_config, bytes)
+                .claim(
+                    Submitter { channel, sender, is_forwarded: false, is_of_consortium: true },
+                    is_config,
+                    bytes,
+                )
                 .now()
         };
         let unit = budgets.envelopes.total() / 10_000;
@@ -225,7 +231,12 @@ mod tests {
         let budget = Shares::new(100);
         let claim = |channel: &str, bytes: usize| {
             let channel = ChannelId::new(channel).unwrap();
-            let submitter = Submitter { channel, sender: Holder::signer(&[]), is_forwarded: false };
+            let submitter = Submitter {
+                channel,
+                sender: Holder::signer(&[]),
+                is_forwarded: false,
+                is_of_consortium: true,
+            };
             Claim { budget: budget.clone(), submitter, bytes }
         };
         let stuck = claim("stuck", 35);

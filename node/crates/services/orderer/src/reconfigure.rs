@@ -66,12 +66,18 @@ pub async fn update(registrar: &Registrar, envelope: Envelope) -> Result<Channel
     if channel.status().relation == Relation::Follower {
         return Err(UpdateError::Follower);
     }
+    // Only administrators reach this port, and they may send anybody's update.
+    let caller = Holder::present(parsed.header().creator());
     let checked =
-        channel.check(parsed, Class::ConfigUpdate).await.map_err(|source| match source {
-            Rejection::TooManyUpdates => UpdateError::Unavailable { reason: source.to_string() },
-            _ => UpdateError::Rejected { channel: name.clone(), source: Box::new(source) },
+        channel.check(parsed, Class::ConfigUpdate, Some(&caller)).await.map_err(|source| {
+            match source {
+                Rejection::TooManyUpdates => {
+                    UpdateError::Unavailable { reason: source.to_string() }
+                }
+                _ => UpdateError::Rejected { channel: name.clone(), source: Box::new(source) },
+            }
         })?;
-    let claim = channel.claim(&checked, Holder::present(&checked.creator));
+    let claim = channel.claim(&checked);
     let room = claim.soon().await.ok_or(UpdateError::Unavailable { reason: NO_ROOM.into() })?;
     match channel.submit(checked, room).get().await {
         (Status::Success, _) => Ok(info),

@@ -25,9 +25,8 @@ async fn a_follower_frees_a_large_envelope_whose_answer_nobody_reads() {
 
     let large = transaction(client, &"x".repeat(100_000));
     let parsed = ParsedEnvelope::from_envelope(large.clone()).unwrap();
-    let checked = follower.channel().check(parsed, Class::Normal).await.unwrap();
-    let sender = weft_rpc::budget::Holder::signer(&checked.creator);
-    let room = follower.channel().claim(&checked, sender).now().unwrap();
+    let checked = follower.channel().check(parsed, Class::Normal, None).await.unwrap();
+    let room = follower.channel().claim(&checked).now().unwrap();
     assert!(!has_empty_queues(follower));
     let unread = follower.channel().submit(checked, room);
     eventually("it is ordered", || transactions(follower).contains(&encoded(&large))).await;

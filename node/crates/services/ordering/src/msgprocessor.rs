@@ -17,9 +17,11 @@ use weft_config::transition::{self, TransitionError};
 use weft_config::update::{self, UpdateError};
 use weft_config::{Bundle, ConsensusState, OrdererConfig};
 use weft_msp::policy::{PolicyError, SignedData};
-use weft_msp::{DeserializeError, MAX_SERIALIZED_IDENTITY, Msp, Rules, ValidAt};
-use weft_protos::common::{ConfigEnvelope, ConfigUpdate, Envelope, HeaderType, Status};
-use weft_protos::ext::{DecodeError, decode};
+use weft_msp::{
+    DeserializeError, MAX_SERIALIZED_IDENTITY, Msp, Principal, PrincipalRole, Rules, ValidAt,
+};
+use weft_protos::common::{ConfigEnvelope, Envelope, HeaderType, Status};
+use weft_protos::ext::{DecodeError, decode, decode_bounded};
 use weft_protos::smartbft;
 use weft_settings::Recovery;
 use weft_types::transaction::unchecked_endorsements;
@@ -82,7 +84,7 @@ pub enum Rejection {
     #[error("normal transactions are rejected: maintenance mode")]
     Maintenance,
     /// The sender's config updates have taken too much of this orderer's time.
-    #[error("this organization sends too many config updates; send it again in a minute")]
+    #[error("this organization sends too many config updates; send this one again later")]
     TooManyUpdates,
     /// The payload is empty.
     #[error("message payload is empty")]
@@ -166,7 +168,7 @@ pub enum Rejection {
     /// The update goes beyond what one company may change.
     #[error(transparent)]
     Record(Breach),
-    /// An MSP of a consortium is too long to be read.
+    /// The update is too large to be read.
     #[error(transparent)]
     Oversized(#[from] Oversized),
     /// This version does not run the consensus type of the new configuration.
@@ -332,14 +334,15 @@ impl<'a> Processor<'a> {
         unreachable.map_or(Ok(()), |one| Err(Rejection::NoEndpoints { msp_id: one.msp_id.clone() }))
     }
 
-    /// The cheap part of [`Self::config_update`]: the filters, and the versions in the update.
+    /// The cheap part of [`Self::config_update`]: the filters, and the update's size and versions.
     ///
     /// # Errors
     /// [`Rejection`].
     pub fn screen_update(&self, envelope: &ParsedEnvelope) -> Result<(), Rejection> {
         self.filter(envelope)?;
-        let fits = self.bundle.check_versions(&envelope.to_envelope());
-        fits.map_err(|error| Rejection::Update(Box::new(error)))
+        let sent = envelope.to_envelope();
+        oversized::check_update(self.bundle, &sent)?;
+        self.bundle.check_versions(&sent).map_err(|error| Rejection::Update(Box::new(error)))
     }
 
     /// Validates a config update and applies it: the filters, the update's own rules, the filters
@@ -364,9 +367,7 @@ impl<'a> Processor<'a> {
         nonce: Nonce,
     ) -> Result<Configured, Rejection> {
         let sent = envelope.to_envelope();
-        let signed = update::update_of(&sent).ok();
-        let written = signed.and_then(|it| ConfigUpdate::decode(it.config_update).ok()?.write_set);
-        oversized::check(self.bundle, written.as_ref())?;
+        oversized::check_update(self.bundle, &sent)?;
         let proposed = self
             .bundle
             .propose(&sent, self.at)
@@ -412,12 +413,15 @@ impl<'a> Processor<'a> {
     /// [`Rejection`].
     pub fn config(&self, envelope: &ParsedEnvelope) -> Result<Bundle, Rejection> {
         self.filter(envelope)?;
-        let config: ConfigEnvelope =
-            decode("config envelope", envelope.payload.data.clone()).map_err(Rejection::Config)?;
         // Fabric's consenters would vote for the block all the same.
         let keeps_records = self.orderer()?.has_own_view_changes();
-        let root = config.config.as_ref().and_then(|config| config.channel_group.as_ref());
-        oversized::check(self.bundle, root.filter(|_| keeps_records))?;
+        let is_bounded = keeps_records && company::has_records(self.bundle);
+        let read = if is_bounded { decode_bounded } else { decode };
+        let config: ConfigEnvelope =
+            read("config envelope", envelope.payload.data.clone()).map_err(Rejection::Config)?;
+        if let Some(update) = config.last_update.as_ref().filter(|_| is_bounded) {
+            oversized::check_update(self.bundle, update)?;
+        }
         let next = self
             .bundle
             .validate_next(&config, self.at)
@@ -427,6 +431,15 @@ impl<'a> Processor<'a> {
             self.check_record(&config, &next)?;
         }
         Ok(next)
+    }
+
+    /// Whether the creator of an envelope is an administrator of its organization.
+    #[must_use]
+    pub fn is_of_administrator(&self, envelope: &ParsedEnvelope) -> bool {
+        self.bundle.msps().deserialize_identity(envelope.header().creator()).is_ok_and(|creator| {
+            let msp_id = creator.msp_id().to_string();
+            Principal::Role { msp_id, role: PrincipalRole::Admin }.check(&creator, self.at).is_ok()
+        })
     }
 
     /// Authorizes a reader of blocks. Returns the expiry of the reader's certificate.

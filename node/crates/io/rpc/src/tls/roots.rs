@@ -292,9 +292,7 @@ impl RootSet {
         if holders.iter().all(|holder| holder.group() == holders[0].group()) {
             return holders.into_iter().next();
         }
-        let suite = Suite::P256Sha256;
-        let names = owners.iter().map(|owner| suite.hash(owner.as_str().as_bytes()));
-        Some(Holder::Authority(suite.hash_parts(Vec::from_iter(names))))
+        Some(Holder::Shared(owners.into_iter().cloned().collect()))
     }
 
     /// Whether a server's chain is from a CA of one of these organizations, or of the node's own sources.

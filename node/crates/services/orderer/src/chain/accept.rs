@@ -2,7 +2,6 @@
 //! would fill the window of the connection, which consensus needs too.
 
 use prost::Message as _;
-use weft_blocking::blocking;
 use weft_ordering::msgprocessor::{self, Class, Processor, Rejection};
 use weft_ordering::outcome::Outcome;
 use weft_protos::common::{Envelope, HeaderType, Status};
@@ -12,8 +11,9 @@ use weft_types::ParsedEnvelope;
 
 use super::channel::Channel;
 use super::queue::{NO_ROOM, unavailable};
+use crate::allowance::Sender;
 use crate::answer::Pending;
-use crate::budgets::{Room, Submitter};
+use crate::budgets::Room;
 
 impl Channel {
     /// Accepts an envelope that a consenter has validated under the config with this sequence. `waits`:
@@ -29,8 +29,8 @@ impl Channel {
             // Fabric's follower has answered SUCCESS and never sends an envelope again, so only the
             // channel's own limit may refuse it.
             let bytes = if waits { envelope.encoded_len() } else { 0 };
-            let room = self.room_now(Holder::signer(parsed.header().creator()), &parsed, bytes)?;
-            Ok(self.queue.submit(&envelope, room, is_config(&parsed), sequence, waits))
+            let room = self.room_now(Holder::present(parsed.header().creator()), &parsed, bytes)?;
+            Ok(self.queue.submit(&envelope, room, self.kind(is_config(&parsed)), sequence, waits))
         });
         accepted.unwrap_or_else(Pending::Ready)
     }
@@ -47,7 +47,7 @@ impl Channel {
             let sequence = self.validate(&parsed, owner).await?;
             let envelope = parsed.to_envelope();
             let room = self.room_now(owner.clone(), &parsed, envelope.encoded_len())?;
-            Ok(self.queue.submit(&envelope, room, is_config(&parsed), sequence, false))
+            Ok(self.queue.submit(&envelope, room, self.kind(is_config(&parsed)), sequence, false))
         };
         accepted.await.unwrap_or_else(Pending::Ready)
     }
@@ -72,7 +72,7 @@ impl Channel {
         parsed: &ParsedEnvelope,
         bytes: usize,
     ) -> Result<Room, Outcome> {
-        let submitter = Submitter { channel: self.id().clone(), sender, is_forwarded: true };
+        let submitter = self.submitter(sender, true);
         let claim = self.published.context.budgets.claim(submitter, is_config(parsed), bytes);
         claim.now().ok_or_else(|| unavailable(NO_ROOM))
     }
@@ -83,9 +83,10 @@ impl Channel {
         let bundle = self.bundle();
         let processor = Processor::new(&bundle, now()).of_consenters();
         let checked = if is_config(envelope) {
-            let turn = self.published.context.budgets.allowances.turn(owner).await;
-            let _turn = turn.ok_or_else(|| refused(&Rejection::TooManyUpdates))?;
-            blocking(|| processor.config(envelope).map(drop)).await
+            let allowances = &self.published.context.budgets.allowances;
+            allowances
+                .spend(Sender::Others(owner.clone()), || processor.config(envelope).map(drop))
+                .await
         } else {
             msgprocessor::classify(envelope).and_then(|class| match class {
                 Class::Normal => processor.normal(envelope),

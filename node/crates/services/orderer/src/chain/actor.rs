@@ -154,10 +154,12 @@ impl Actor {
     /// Counts accepted envelopes that are not ordered.
     fn abandon(&mut self) {
         self.inbox.commands.close();
-        self.inbox.submits.close();
         let mut gone = self.core.abandon();
-        while let Ok(queued) = self.inbox.submits.try_recv() {
-            gone += usize::from(queued.reply.is_none());
+        for queue in [&mut self.inbox.submits, &mut self.inbox.urgent] {
+            queue.close();
+            while let Ok(queued) = queue.try_recv() {
+                gone += usize::from(queued.reply.is_none());
+            }
         }
         if gone > 0 {
             self.count_dropped(Loss::Stopped, gone);
@@ -167,7 +169,7 @@ impl Actor {
     async fn serve(&mut self) -> Result<(), ChainError> {
         loop {
             let more = self.work().await?;
-            if self.core.is_done(!self.inbox.submits.is_empty()) {
+            if self.core.is_done(!self.inbox.submits.is_empty() || !self.inbox.urgent.is_empty()) {
                 return Ok(());
             }
             match self.wait(more).await {
@@ -190,6 +192,7 @@ impl Actor {
             false => self.core.wakeup().map(|at| self.clock.instant(at)),
         };
         let takes = self.core.takes_submits();
+        let takes_urgent = self.core.takes_urgent();
         let Self { inbox, tasks, writer, partition, waiters, .. } = self;
         tokio::select! {
             biased;
@@ -205,6 +208,7 @@ impl Actor {
             }
             input = tasks.next() => Woken::Input(input),
             input = partition.next() => Woken::Input(input),
+            Some(submit) = inbox.urgent.recv(), if takes_urgent => Woken::Submit(submit),
             Some(submit) = inbox.submits.recv(), if takes => Woken::Submit(submit),
             () = until(deadline) => Woken::Input(Input::Time),
         }
@@ -265,6 +269,11 @@ impl Actor {
     }
 
     fn take_submits(&mut self) -> Result<(), ChainError> {
+        if self.core.takes_urgent()
+            && let Ok(queued) = self.inbox.urgent.try_recv()
+        {
+            self.give_submit(queued)?;
+        }
         for _ in 0..SUBMIT_BURST {
             if !self.core.takes_submits() {
                 break;

@@ -117,7 +117,9 @@ impl Forwarded {
     fn enqueue(self) -> Pending<Outcome> {
         let Self { envelope, room, config, sequence, .. } = self;
         match self.channel.upgrade() {
-            Some(channel) => channel.queue.submit(&envelope, room, config, sequence, true),
+            Some(channel) => {
+                channel.queue.submit(&envelope, room, channel.kind(config), sequence, true)
+            }
             None => Pending::Ready(unavailable("the channel has stopped")),
         }
     }

@@ -23,10 +23,22 @@ const MESSAGE_BYTES: usize = 256 << 20;
 const MESSAGE_SIZE: (usize, usize) = (16 << 10, 32 << 20);
 /// Config envelopes that may wait. They have places of their own, which no transactions fill.
 const CONFIGS: usize = 256;
+/// A config envelope that may overtake does so if more than this many envelopes wait.
+const BACKLOG: usize = 64;
 /// Other requests to the actor that may wait.
 const CONTROLS: usize = 64;
 /// The refusal of an envelope that finds no room.
 pub const NO_ROOM: &str = "too many bytes wait to be ordered";
+
+/// What an envelope is to the queue.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    Transaction,
+    Config,
+    /// A config envelope for a leader that may lie. Its time counts only once the core has it, and that
+    /// leader could fill the queue and work it off slowly. So it overtakes a backlog.
+    UrgentConfig,
+}
 
 /// An envelope for the actor.
 pub(super) struct Queued {
@@ -56,6 +68,8 @@ pub(super) struct Received {
 /// The receiving ends of the queues.
 pub(super) struct Inbox {
     pub submits: mpsc::Receiver<Queued>,
+    /// Config envelopes that overtake.
+    pub urgent: mpsc::Receiver<Queued>,
     pub messages: mpsc::Receiver<Received>,
     pub unreachable: mpsc::Receiver<NodeId>,
     /// The pauses between blocks that gateways wish for, milliseconds.
@@ -69,6 +83,7 @@ pub(super) struct Inbox {
 /// The sending ends of the queues.
 pub(super) struct Queue {
     submits: mpsc::Sender<Queued>,
+    urgent: mpsc::Sender<Queued>,
     transactions: Lane,
     configs: Lane,
     messages: mpsc::Sender<Received>,
@@ -101,6 +116,7 @@ impl Queue {
         let configs = Lane::new(CONFIGS, limits.queue_bytes);
         let places = transactions.places.total() + configs.places.total();
         let (submits, submits_out) = mpsc::channel(places);
+        let (urgent, urgent_out) = mpsc::channel(configs.places.total());
         let (messages, messages_out) = mpsc::channel(MESSAGE_BYTES / MESSAGE_SIZE.0);
         let (stops, stops_out) = mpsc::channel(CONTROLS);
         let (commands, commands_out) = mpsc::channel(1);
@@ -108,6 +124,7 @@ impl Queue {
         let (unreachable, unreachable_out) = mpsc::channel(CONTROLS);
         let inbox = Inbox {
             submits: submits_out,
+            urgent: urgent_out,
             messages: messages_out,
             unreachable: unreachable_out,
             reports: reports_out,
@@ -118,6 +135,7 @@ impl Queue {
         (
             Self {
                 submits,
+                urgent,
                 transactions,
                 configs,
                 messages,
@@ -168,10 +186,11 @@ impl Queue {
         &self,
         envelope: &Envelope,
         room: Room,
-        config: bool,
+        kind: Kind,
         sequence: u64,
         waits: bool,
     ) -> Pending<Outcome> {
+        let config = kind != Kind::Transaction;
         let envelope: Bytes = envelope.encode_to_vec().into();
         let lane = if config { &self.configs } else { &self.transactions };
         let Ok(share) = lane.bytes.try_take(&room.sender, envelope.len()) else {
@@ -185,7 +204,10 @@ impl Queue {
         };
         let envelope = counted(envelope, (share, room));
         let queued = Queued { envelope, config, sequence, reply, _place: place };
-        if self.submits.try_send(queued).is_err() {
+        let waiting = self.submits.max_capacity() - self.submits.capacity();
+        let overtakes = kind == Kind::UrgentConfig && waiting > BACKLOG;
+        let queue = if overtakes { &self.urgent } else { &self.submits };
+        if queue.try_send(queued).is_err() {
             return is_full();
         }
         match replied {
@@ -221,6 +243,7 @@ mod tests {
             channel: ChannelId::new("supply").unwrap(),
             sender: sender.clone(),
             is_forwarded: false,
+            is_of_consortium: true,
         };
         Room { sender, _share: Shares::new(100).try_take(&submitter, 1).unwrap() }
     }
@@ -238,23 +261,23 @@ mod tests {
         let limits = OrdererLimits { queue_length: 2, queue_bytes: 4096, ..Default::default() };
         let (queue, mut inbox, _) = Queue::new(&limits);
         assert_eq!(
-            status(queue.submit(&envelope(10_000), room(), false, 1, true)).await,
+            status(queue.submit(&envelope(10_000), room(), Kind::Transaction, 1, true)).await,
             Status::ServiceUnavailable
         );
         for _ in 0..2 {
             assert_eq!(
-                status(queue.submit(&envelope(10), room(), false, 1, true)).await,
+                status(queue.submit(&envelope(10), room(), Kind::Transaction, 1, true)).await,
                 Status::Success
             );
         }
         assert_eq!(
-            status(queue.submit(&envelope(10), room(), false, 1, true)).await,
+            status(queue.submit(&envelope(10), room(), Kind::Transaction, 1, true)).await,
             Status::ServiceUnavailable
         );
         // A processed envelope returns its share of both.
         drop(inbox.submits.recv().await);
         assert_eq!(
-            status(queue.submit(&envelope(10), room(), false, 1, true)).await,
+            status(queue.submit(&envelope(10), room(), Kind::Transaction, 1, true)).await,
             Status::Success
         );
     }
@@ -264,14 +287,29 @@ mod tests {
         let limits = OrdererLimits { queue_length: 20, queue_bytes: 20_000, ..Default::default() };
         for size in [10, 2000] {
             let (queue, _inbox, _) = Queue::new(&limits);
-            let send =
-                |msp_id| status(queue.submit(&envelope(size), room_of(msp_id), false, 1, true));
+            let send = |msp_id| {
+                status(queue.submit(&envelope(size), room_of(msp_id), Kind::Transaction, 1, true))
+            };
             while send("FloodMSP").await == Status::Success {}
             assert_eq!(send("OtherMSP").await, Status::Success, "{size} bytes");
             while send("OtherMSP").await == Status::Success {}
-            let revocation = queue.submit(&envelope(size), room_of("OtherMSP"), true, 1, false);
+            let revocation =
+                queue.submit(&envelope(size), room_of("OtherMSP"), Kind::Config, 1, false);
             assert_eq!(status(revocation).await, Status::Success, "{size} bytes");
         }
+    }
+
+    #[test]
+    fn an_urgent_config_overtakes_only_a_backlog() {
+        let (queue, inbox, _) = Queue::new(&OrdererLimits::default());
+        let send = |kind| drop(queue.submit(&envelope(10), room(), kind, 1, false));
+        send(Kind::Transaction);
+        send(Kind::UrgentConfig);
+        (0..BACKLOG).for_each(|_| send(Kind::Transaction));
+        send(Kind::Config);
+        assert!(inbox.urgent.is_empty());
+        send(Kind::UrgentConfig);
+        assert_eq!(inbox.urgent.len(), 1);
     }
 
     #[test]
@@ -313,13 +351,13 @@ mod tests {
     #[tokio::test]
     async fn a_config_envelope_waits_for_its_outcome() {
         let (queue, mut inbox, _) = Queue::new(&OrdererLimits::default());
-        let outcome = queue.submit(&envelope(10), room(), true, 7, true);
+        let outcome = queue.submit(&envelope(10), room(), Kind::Config, 7, true);
         let queued = inbox.submits.recv().await.unwrap();
         assert_eq!((queued.config, queued.sequence), (true, 7));
         queued.reply.unwrap().send((Status::Forbidden, String::new())).unwrap();
         assert_eq!(status(outcome).await, Status::Forbidden);
         // Without an answer, leadership was lost.
-        let outcome = queue.submit(&envelope(10), room(), true, 7, true);
+        let outcome = queue.submit(&envelope(10), room(), Kind::Config, 7, true);
         drop(inbox.submits.recv().await);
         assert_eq!(status(outcome).await, Status::ServiceUnavailable);
     }

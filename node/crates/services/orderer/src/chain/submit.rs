@@ -5,7 +5,6 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use prost::Message as _;
-use weft_blocking::blocking;
 use weft_config::Bundle;
 use weft_ordering::capacity::Capacity;
 use weft_ordering::msgprocessor::{Class, Processor, Rejection};
@@ -17,7 +16,8 @@ use weft_types::{ParsedEnvelope, Timestamp};
 
 use super::channel::Channel;
 use super::partition;
-use super::queue::unavailable;
+use super::queue::{Kind, unavailable};
+use crate::allowance::Sender;
 use crate::answer::Pending;
 use crate::budgets::{Claim, Room, Submitter};
 use crate::context::nonce;
@@ -26,6 +26,8 @@ use crate::context::nonce;
 pub struct Checked {
     /// Who signed what the client sent, an encoded `msp.SerializedIdentity`.
     pub creator: Bytes,
+    /// Whose shares it uses.
+    pub(crate) sender: Holder,
     envelope: Envelope,
     class: Class,
     sequence: u64,
@@ -39,7 +41,7 @@ impl Channel {
         Processor::new(bundle, now).recovering(&self.published.context.settings.recovery)
     }
 
-    /// Validates a client's envelope under the present configuration.
+    /// Validates an envelope under the present configuration. `caller` is the holder of its connection.
     ///
     /// # Errors
     /// [`Rejection`].
@@ -47,19 +49,30 @@ impl Channel {
         &self,
         envelope: ParsedEnvelope,
         class: Class,
+        caller: Option<&Holder>,
     ) -> Result<Checked, Rejection> {
+        let sender = Holder::signer(envelope.header().creator()).sent_by(caller);
         if class == Class::Normal {
-            return self.check_now(&envelope, class);
+            return self.check_now(&envelope, class, sender);
         }
+        let bundle = self.bundle();
+        let processor = self.processor(&bundle, now());
         // Anybody can send an earlier update again, which must not cost its signer's time.
-        self.processor(&self.bundle(), now()).screen_update(&envelope)?;
-        let signer = Holder::signer(envelope.header().creator());
-        let turn = self.published.context.budgets.allowances.turn(&signer).await;
-        let _turn = turn.ok_or(Rejection::TooManyUpdates)?;
-        blocking(|| self.check_now(&envelope, class)).await
+        processor.screen_update(&envelope)?;
+        let payer = match processor.is_of_administrator(&envelope) {
+            true => Sender::Administrators(sender.clone()),
+            false => Sender::Others(sender.clone()),
+        };
+        let allowances = &self.published.context.budgets.allowances;
+        allowances.spend(payer, || self.check_now(&envelope, class, sender)).await
     }
 
-    fn check_now(&self, envelope: &ParsedEnvelope, class: Class) -> Result<Checked, Rejection> {
+    fn check_now(
+        &self,
+        envelope: &ParsedEnvelope,
+        class: Class,
+        sender: Holder,
+    ) -> Result<Checked, Rejection> {
         let bundle = self.bundle();
         let processor = self.processor(&bundle, now());
         let (sequence, creator) = (bundle.sequence(), envelope.header().creator().clone());
@@ -79,12 +92,18 @@ impl Channel {
             }
         };
         capacity.admit(&envelope)?;
-        Ok(Checked { creator, envelope, class, sequence, brokers })
+        Ok(Checked { creator, sender, envelope, class, sequence, brokers })
     }
 
-    /// A validated envelope's claim on the queues of all channels, in the share of `sender`.
-    pub fn claim(&self, checked: &Checked, sender: Holder) -> Claim {
-        let submitter = Submitter { channel: self.id().clone(), sender, is_forwarded: false };
+    /// Whose part of the queues of all channels this sender's envelopes use.
+    pub(super) fn submitter(&self, sender: Holder, is_forwarded: bool) -> Submitter {
+        let is_of_consortium = weft_config::company::has_records(&self.bundle());
+        Submitter { channel: self.id().clone(), sender, is_forwarded, is_of_consortium }
+    }
+
+    /// A validated envelope's claim on those queues.
+    pub fn claim(&self, checked: &Checked) -> Claim {
+        let submitter = self.submitter(checked.sender.clone(), false);
         let is_config = checked.class == Class::ConfigUpdate;
         self.published.context.budgets.claim(submitter, is_config, checked.envelope.encoded_len())
     }
@@ -105,6 +124,16 @@ impl Channel {
         }))
     }
 
+    pub(super) fn kind(&self, is_config: bool) -> Kind {
+        let is_byzantine =
+            || self.bundle().orderer().is_some_and(|it| it.consensus.bft().is_some());
+        match is_config {
+            false => Kind::Transaction,
+            true if is_byzantine() => Kind::UrgentConfig,
+            true => Kind::Config,
+        }
+    }
+
     fn pass_on(self: &Arc<Self>, checked: Checked, room: Room) -> Pending<Outcome> {
         let Checked { envelope, class, sequence, .. } = checked;
         let config = class == Class::ConfigUpdate;
@@ -113,7 +142,7 @@ impl Channel {
             (status.accepts, status.leader.filter(|leader| Some(*leader) != status.node))
         };
         match (accepts, leader) {
-            (true, _) => self.queue.submit(&envelope, room, config, sequence, true),
+            (true, _) => self.queue.submit(&envelope, room, self.kind(config), sequence, true),
             (false, Some(leader)) => self.forward(envelope, room, sequence, config, leader),
             (false, None) => {
                 let trouble = self.published.status.borrow().trouble.clone();

@@ -340,6 +340,11 @@ impl Core {
         }
     }
 
+    /// The same for a config envelope that does not wait for room among the held envelopes.
+    pub fn takes_urgent(&self) -> bool {
+        self.pool.is_some() && self.doubt().is_none() || self.takes_submits()
+    }
+
     /// Sets how many bytes of delivered entries the engine may keep in memory.
     pub fn limit_log(&mut self, bytes: usize) {
         if let Some(running) = &mut self.engine {
