@@ -1,10 +1,11 @@
-//! Contracts that are scaled through the `scale` subresource, as an autoscaler does it, under load.
+//! The pods of a contract: shared by organizations, and scaled under load as an autoscaler does it.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use weft_e2e::cluster::fixture::{CHANNEL, READY, SMALL};
+use weft_client::Call;
+use weft_e2e::cluster::fixture::{CHANNEL, NETWORK, READY, SMALL};
 use weft_e2e::cluster::{Fixture, Namespace, tools};
 use weft_e2e::load::{Load, Pace};
 
@@ -102,4 +103,15 @@ async fn a_source_package_is_scaled_without_a_failed_call() {
     shell.write("asset/index.js", SLOW_CONTRACT).unwrap();
     shell.output("timeout 300 kubectl weft chaincode deploy asset").unwrap();
     scale_up_and_down(&namespace, "registered").await;
+}
+
+/// The pods have the first organization's certificate, and the second must trust that.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a cluster: make e2e"]
+async fn two_organizations_endorse_with_one_shared_pod() {
+    let manifest = format!("{}\n  shared: true\n", NETWORK.trim_end());
+    let Fixture { namespace, .. } = Fixture::own("shared-image", &manifest).await.unwrap();
+    let gateway = namespace.gateway("org2", "user1", CHANNEL).await.unwrap();
+    gateway.submit(Call::new("asset", "Put", ["k", "v"])).await.unwrap();
+    assert_eq!(namespace.get("Chaincode", "asset").await.unwrap()["status"]["pods"], "1/1");
 }
