@@ -12,7 +12,6 @@ use weft_ledger::kv::Durability;
 use weft_protos::common::{Block, BlockHeader};
 use weft_types::{BlockNumber, Timestamp};
 
-use super::offer::Proof;
 use crate::assembler::AssembledBlock;
 use crate::consenters::ClusterView;
 use crate::outcome::{Loss, Outcome};
@@ -86,6 +85,15 @@ pub enum Command {
     Resume(Resumption),
     /// Somebody has offered this block.
     Offer(Proof),
+}
+
+/// A verified block that a chain lacks.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Proof {
+    /// Its header.
+    pub header: BlockHeader,
+    /// Whether the chain has another block in its place.
+    pub is_contradicted: bool,
 }
 
 /// The result of [`Effect::AskPeers`].

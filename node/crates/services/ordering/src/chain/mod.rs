@@ -63,9 +63,9 @@ mod watch;
 pub use cores::{Check, Cores};
 pub use error::ChainError;
 pub use io::{
-    Answer, Command, Effect, Input, Loaded, Now, PeerAnswer, PeerAnswers, Submit, Ticket,
+    Answer, Command, Effect, Input, Loaded, Now, PeerAnswer, PeerAnswers, Proof, Submit, Ticket,
 };
-pub use offer::{Offered, Proof};
+pub use offer::Offered;
 pub use state::{Core, View};
 pub use status::{ChannelStatus, Doubt};
 pub use stored::Stored;

@@ -13,10 +13,10 @@ use weft_config::Bundle;
 use weft_config::block::verify_signatures;
 use weft_engine::Millis;
 use weft_msp::ValidAt;
-use weft_protos::common::{Block, BlockHeader};
+use weft_protos::common::Block;
 use weft_types::block::{header_hash, metadata};
 
-use super::io::Effect;
+use super::io::{Effect, Proof};
 use super::state::Core;
 use crate::store::{ChainStore, StoreError};
 
@@ -29,15 +29,6 @@ pub enum Offered {
     Harmless,
     /// The orderers have signed it, and the chain lacks it.
     Proof(Proof),
-}
-
-/// A verified block that a chain lacks.
-#[derive(Debug, PartialEq, Eq)]
-pub struct Proof {
-    /// Its header.
-    pub header: BlockHeader,
-    /// Whether the chain has another block in its place.
-    pub is_contradicted: bool,
 }
 
 impl Offered {
