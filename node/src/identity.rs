@@ -9,8 +9,8 @@ use prometheus::{IntGauge, Registry};
 use tracing::{error, info, warn};
 use weft_base::report;
 use weft_crypto::Certificate;
-use weft_msp::{NodeMsp, Renewal, SigningIdentity};
-use weft_msp_folder::FolderError;
+use weft_msp::{NodeMsp, Renewal};
+use weft_msp_folder::{FolderError, NodeFolder};
 use weft_ops::certificates::{Expiry, register_cas, register_expiry, register_refused};
 use weft_ops::report::Reporter;
 use weft_report::Cas;
@@ -18,9 +18,6 @@ use weft_rpc::clock::now;
 use weft_rpc::tls::{ReloadingTls, RootSet};
 use weft_settings::Msp as MspSettings;
 use weft_types::{MspId, Signer as _, Timestamp};
-
-/// What the folder defines and whom it lets the node sign as.
-type Contents = (weft_protos::msp::FabricMspConfig, SigningIdentity);
 
 /// The folder of an MSP, and what was taken over from it.
 pub struct MspFolder {
@@ -30,6 +27,8 @@ pub struct MspFolder {
     refused: IntGauge,
     /// The roots of the ports that follow its revocation lists.
     ports: Vec<RootSet>,
+    /// The faults that the folder had at the start.
+    passed_over: Vec<String>,
     /// The last refusal, so that it is reported once.
     reported: Option<Reported>,
 }
@@ -55,8 +54,15 @@ impl MspFolder {
     pub fn load(settings: &MspSettings, registry: &Registry) -> anyhow::Result<Self> {
         let id = MspId::new(&settings.id).context("msp.id")?;
         let dir = settings.dir.clone();
-        let (definition, identity) = read(&dir, &id)
+        let NodeFolder { definition, identity, warnings } = read(&dir, &id)
             .with_context(|| format!("failed to load the MSP folder {}", dir.display()))?;
+        for warning in &warnings {
+            warn!(
+                reason = report(warning),
+                "passed over a fault of the MSP folder, as Fabric does"
+            );
+        }
+        let passed_over = warnings.iter().map(|warning| describe(warning, &dir)).collect();
         let msp = NodeMsp::new(definition, identity)
             .with_context(|| format!("failed to set up the MSP of {}", dir.display()))?;
         if let Err(error) = msp.check(now()) {
@@ -64,7 +70,15 @@ impl MspFolder {
             warn!(folder = %dir.display(), %reason, "the node's certificate is of no use");
         }
         let refused = register_refused(registry)?;
-        Ok(Self { dir, id, msp: Arc::new(msp), refused, ports: Vec::new(), reported: None })
+        Ok(Self {
+            dir,
+            id,
+            msp: Arc::new(msp),
+            refused,
+            ports: Vec::new(),
+            passed_over,
+            reported: None,
+        })
     }
 
     /// What is in use.
@@ -115,7 +129,7 @@ impl MspFolder {
     /// Looks once. What cannot be taken over is tried again at each look, as it may be that not
     /// all of it is written, or that it becomes valid later.
     fn look(&mut self, now: Timestamp) {
-        let (definition, identity) = match read(&self.dir, &self.id) {
+        let NodeFolder { definition, identity, .. } = match self.read_again() {
             Ok(contents) => contents,
             Err(error) => {
                 let reason = report(&error);
@@ -128,6 +142,14 @@ impl MspFolder {
             Ok(renewal) => self.accept(renewal),
             Err(error) => self.refuse(about(), &report(&error)),
         }
+    }
+
+    /// A new fault may be a file that is being written. Without it, a revocation could be lost.
+    fn read_again(&self) -> Result<NodeFolder, FolderError> {
+        let mut read = read(&self.dir, &self.id)?;
+        let is_new = |fault: &FolderError| !self.passed_over.contains(&describe(fault, &self.dir));
+        read.warnings.drain(..).find(is_new).map_or(Ok(()), Err)?;
+        Ok(read)
     }
 
     fn accept(&mut self, renewal: Renewal) {
@@ -159,10 +181,16 @@ impl MspFolder {
 
 /// Reads a folder. Where it is a link, as in a mounted Kubernetes secret, all of it is read from
 /// where the link led at first: the link is turned to another version as a whole.
-fn read(dir: &Path, id: &MspId) -> Result<Contents, FolderError> {
+fn read(dir: &Path, id: &MspId) -> Result<NodeFolder, FolderError> {
     let failed = |source| FolderError::Read { path: dir.to_owned(), source };
     let target = std::fs::canonicalize(dir).map_err(failed)?;
-    weft_msp_folder::load(&target, id)
+    weft_msp_folder::load_for_node(&target, id)
+}
+
+/// A fault in words that do not depend on where the folder's link leads.
+fn describe(fault: &FolderError, dir: &Path) -> String {
+    let target = std::fs::canonicalize(dir).unwrap_or_else(|_| dir.to_owned());
+    fault.to_string().replace(&target.display().to_string(), "")
 }
 
 /// Shows when the certificates in use expire, and their CAs.

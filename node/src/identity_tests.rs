@@ -4,7 +4,7 @@
 use std::os::unix::fs::symlink;
 
 use tempfile::TempDir;
-use weft_msp::NodeRole;
+use weft_msp::{NodeRole, SigningIdentity};
 use weft_testkit::Org;
 
 use super::*;
@@ -118,4 +118,24 @@ async fn the_folder_is_polled() {
         }
     };
     tokio::time::timeout(Duration::from_secs(20), taken).await.unwrap();
+}
+
+#[test]
+fn a_fault_is_passed_over_only_if_the_node_has_started_with_it() {
+    let (org, registry) = (Org::new("Org1MSP"), Registry::new());
+    let write = |msp: &Path, signer: &SigningIdentity, empty: &[&str]| {
+        org.write_msp(msp, Some(signer));
+        empty.iter().for_each(|name| std::fs::write(msp.join(name), "").unwrap());
+    };
+    let mut mount = Mount::new(&org, &org.peer);
+    mount.put(|msp| write(msp, &org.peer, &["cacerts/README"]));
+    let mut folder = mount.load(&org, &registry);
+
+    let renewed = org.identity("peer0.Org1MSP", NodeRole::Peer);
+    mount.put(|msp| write(msp, &renewed, &["cacerts/README", "cacerts/next.pem"]));
+    folder.look(weft_testkit::clock::NOW);
+    assert!(signs_as(&folder, &org.peer) && refused(&registry));
+    mount.put(|msp| write(msp, &renewed, &["cacerts/README"]));
+    folder.look(weft_testkit::clock::NOW);
+    assert!(signs_as(&folder, &renewed) && !refused(&registry));
 }

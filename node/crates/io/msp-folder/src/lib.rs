@@ -3,9 +3,12 @@
 //!
 //! A file may hold several PEM blocks, text around them and either kind of line end; hidden files
 //! and directories are skipped, so that a mounted Kubernetes secret reads like a plain directory.
-//! Unlike in Fabric a file without a usable block is an error, as it is always a mistake.
+//!
+//! Fabric passes over some faults, such as a file without a usable block. A node [does so
+//! too](load_for_node), and warns. Whatever may write the MSP into a channel refuses them.
 
 use std::{
+    cell::RefCell,
     fs, io,
     path::{Component, Path, PathBuf},
 };
@@ -19,6 +22,7 @@ use weft_msp::{
 };
 use weft_protos::msp::FabricMspConfig;
 use weft_types::MspId;
+use zeroize::Zeroizing;
 
 /// The largest file that is read, in octets. Certificates and keys have a few thousand; a
 /// revocation list can grow.
@@ -43,12 +47,6 @@ pub enum FolderError {
         path: PathBuf,
         /// Its size.
         size: u64,
-    },
-    /// A file is not text.
-    #[error("failed to read {}: it is not UTF-8 text", path.display())]
-    NotText {
-        /// Which one.
-        path: PathBuf,
     },
     /// A file holds no block of the kind that belongs into its directory.
     #[error("failed to read {}: no PEM block {label:?}", path.display())]
@@ -146,6 +144,16 @@ fn listed(skipped: &[(PathBuf, KeyProblem)]) -> String {
     skipped.iter().map(one).collect()
 }
 
+/// A node's MSP directory.
+pub struct NodeFolder {
+    /// All that is needed to validate identities.
+    pub definition: FabricMspConfig,
+    /// The identity to sign as.
+    pub identity: SigningIdentity,
+    /// The faults that were passed over.
+    pub warnings: Vec<FolderError>,
+}
+
 /// Reads the MSP in `dir` together with the identity to sign as. The definition does not contain
 /// the signing identity, so that a channel's configuration can include it unchanged.
 ///
@@ -155,30 +163,134 @@ pub fn load(dir: &Path, msp_id: &MspId) -> Result<(FabricMspConfig, SigningIdent
     Ok((load_definition(dir, msp_id)?, load_signing_identity(dir, msp_id)?))
 }
 
+/// The same as Fabric's nodes read it (`msp/configbuilder.go`): a file that cannot be used is left
+/// out, the first of several certificates signs, a role whose certificate is missing is tied to no
+/// CA, and `config.yaml` may name files outside the directory.
+///
+/// # Errors
+/// [`FolderError`] for any other fault.
+pub fn load_for_node(dir: &Path, msp_id: &MspId) -> Result<NodeFolder, FolderError> {
+    let reader = Reader { dir, warnings: Some(RefCell::default()) };
+    let definition = reader.definition(msp_id)?;
+    let identity = reader.signing_identity(msp_id)?;
+    Ok(NodeFolder { definition, identity, warnings: reader.warnings.unwrap_or_default().take() })
+}
+
 /// Reads the MSP in `dir`: all that is needed to validate identities.
 ///
 /// # Errors
 /// [`FolderError`] naming the file or directory that cannot be used.
 pub fn load_definition(dir: &Path, msp_id: &MspId) -> Result<FabricMspConfig, FolderError> {
-    let certificates = |name: &str| blocks(&dir.join(name), pem::CERTIFICATE);
-    let roots = certificates(entry::CA_CERTS)?;
-    if roots.is_empty() {
-        let path = dir.join(entry::CA_CERTS);
-        return Err(FolderError::Nothing { path, what: "root certificate" });
+    Reader { dir, warnings: None }.definition(msp_id)
+}
+
+/// Reads the certificate in `signcerts` and the private key in `keystore` that belongs to it.
+///
+/// # Errors
+/// [`FolderError`] naming the file or directory that cannot be used.
+pub fn load_signing_identity(dir: &Path, msp_id: &MspId) -> Result<SigningIdentity, FolderError> {
+    Reader { dir, warnings: None }.signing_identity(msp_id)
+}
+
+struct Reader<'a> {
+    dir: &'a Path,
+    /// The faults that Fabric passes over; `None` if they are errors.
+    warnings: Option<RefCell<Vec<FolderError>>>,
+}
+
+impl Reader<'_> {
+    fn pass_over(&self, fault: FolderError) -> Result<(), FolderError> {
+        let Some(warnings) = &self.warnings else { return Err(fault) };
+        let mut warnings = warnings.borrow_mut();
+        // All roles usually name the same file.
+        if warnings.last().is_none_or(|last| last.to_string() != fault.to_string()) {
+            warnings.push(fault);
+        }
+        Ok(())
     }
-    let pems = FolderPems {
-        roots,
-        intermediates: certificates(entry::INTERMEDIATE_CERTS)?,
-        admins: certificates(entry::ADMIN_CERTS)?,
-        revocation_lists: blocks(&dir.join(entry::CRLS), pem::X509_CRL)?,
-        tls_roots: certificates(entry::TLS_CA_CERTS)?,
-        tls_intermediates: certificates(entry::TLS_INTERMEDIATE_CERTS)?,
-    };
-    let path = dir.join(entry::CONFIG);
-    pems.define(msp_id, &config(&path)?, |name| match is_within(name) {
-        true => Ok(Bytes::copy_from_slice(read_text(&dir.join(name))?.as_bytes())),
-        false => Err(FolderError::Outside { path: path.clone(), certificate: name.to_owned() }),
-    })
+
+    /// What `read` finds in each file of a subdirectory.
+    fn each<T>(
+        &self,
+        name: &str,
+        read: impl Fn(PathBuf) -> Result<T, FolderError>,
+    ) -> Result<Vec<T>, FolderError> {
+        let mut found = Vec::new();
+        for path in files(&self.dir.join(name))? {
+            match read(path) {
+                Ok(contents) => found.push(contents),
+                Err(fault) => self.pass_over(fault)?,
+            }
+        }
+        Ok(found)
+    }
+
+    fn definition(&self, msp_id: &MspId) -> Result<FabricMspConfig, FolderError> {
+        let all = |name, label| self.each(name, |path| blocks(path, label)).map(|it| it.concat());
+        let certificates = |name| all(name, pem::CERTIFICATE);
+        let roots = certificates(entry::CA_CERTS)?;
+        if roots.is_empty() {
+            let path = self.dir.join(entry::CA_CERTS);
+            return Err(FolderError::Nothing { path, what: "root certificate" });
+        }
+        let pems = FolderPems {
+            roots,
+            intermediates: certificates(entry::INTERMEDIATE_CERTS)?,
+            admins: certificates(entry::ADMIN_CERTS)?,
+            revocation_lists: all(entry::CRLS, pem::X509_CRL)?,
+            tls_roots: certificates(entry::TLS_CA_CERTS)?,
+            tls_intermediates: certificates(entry::TLS_INTERMEDIATE_CERTS)?,
+        };
+        let config = config(&self.dir.join(entry::CONFIG))?;
+        pems.define(msp_id, &config, |name| self.unit_certificate(&config, name))
+    }
+
+    /// The certificate that a unit is tied to; empty for none.
+    fn unit_certificate(&self, config: &ConfigText, name: &str) -> Result<Bytes, FolderError> {
+        if !is_within(name) {
+            let path = self.dir.join(entry::CONFIG);
+            self.pass_over(FolderError::Outside { path, certificate: name.to_owned() })?;
+        }
+        // Fabric appends even an absolute name to the directory.
+        let read = read_text(&self.dir.join(name.trim_start_matches('/')));
+        let is_role = config.recognized_units.iter().all(|unit| unit.certificate != name);
+        match read {
+            Err(fault) if is_role => self.pass_over(fault).map(|()| Bytes::new()),
+            read => read.map(|text| Bytes::copy_from_slice(text.as_bytes())),
+        }
+    }
+
+    fn signing_certificate(&self) -> Result<Certificate, FolderError> {
+        let path = self.dir.join(entry::SIGN_CERTS);
+        let mut found = self.each(entry::SIGN_CERTS, first_certificate)?;
+        found.dedup();
+        if found.len() > 1 {
+            self.pass_over(FolderError::SeveralSigners { path: path.clone(), count: found.len() })?;
+        }
+        found.into_iter().next().ok_or(FolderError::Nothing { path, what: "certificate" })
+    }
+
+    fn signing_identity(&self, msp_id: &MspId) -> Result<SigningIdentity, FolderError> {
+        let certificate = self.signing_certificate()?;
+        let path = self.dir.join(entry::KEYSTORE);
+        let mut skipped = Vec::new();
+        for file in files(&path)? {
+            let found = weft_keystore::open(&file);
+            match found.map(|key| SigningIdentity::new(msp_id.clone(), certificate.clone(), key)) {
+                Ok(Ok(identity)) => return Ok(identity),
+                Ok(Err(SigningIdentityError::KeyMismatch { .. })) => {
+                    skipped.push((file, KeyProblem::Other));
+                }
+                Ok(Err(source)) => {
+                    let path = self.dir.join(entry::SIGN_CERTS);
+                    return Err(FolderError::Signer { path, source });
+                }
+                Err(error) => skipped.push((file, KeyProblem::Unreadable(error))),
+            }
+        }
+        let subject = certificate.subject_text().to_owned();
+        Err(FolderError::NoKey { path, subject, skipped })
+    }
 }
 
 /// The units in `config.yaml`; none where there is no such file.
@@ -200,63 +312,20 @@ fn is_within(name: &str) -> bool {
         .all(|part| matches!(part, Component::Normal(_) | Component::CurDir))
 }
 
-/// Reads the certificate in `signcerts` and the private key in `keystore` that belongs to it.
-///
-/// # Errors
-/// [`FolderError`] naming the file or directory that cannot be used.
-pub fn load_signing_identity(dir: &Path, msp_id: &MspId) -> Result<SigningIdentity, FolderError> {
-    let certificate = signing_certificate(&dir.join(entry::SIGN_CERTS))?;
-    let path = dir.join(entry::KEYSTORE);
-    let mut skipped = Vec::new();
-    for file in files(&path)? {
-        let found = weft_keystore::open(&file);
-        match found.map(|key| SigningIdentity::new(msp_id.clone(), certificate.clone(), key)) {
-            Ok(Ok(identity)) => return Ok(identity),
-            Ok(Err(SigningIdentityError::KeyMismatch { .. })) => {
-                skipped.push((file, KeyProblem::Other));
-            }
-            Ok(Err(source)) => {
-                return Err(FolderError::Signer { path: dir.join(entry::SIGN_CERTS), source });
-            }
-            Err(error) => skipped.push((file, KeyProblem::Unreadable(error))),
-        }
-    }
-    let subject = certificate.subject_text().to_owned();
-    Err(FolderError::NoKey { path, subject, skipped })
+/// After the certificate itself a file may hold those of its CAs.
+fn first_certificate(path: PathBuf) -> Result<Certificate, FolderError> {
+    let read = Certificate::all_from_pem(&read_text(&path)?)
+        .map_err(|source| FolderError::Certificate { path: path.clone(), source })?;
+    read.into_iter().next().ok_or(FolderError::NoBlock { path, label: pem::CERTIFICATE })
 }
 
-fn signing_certificate(path: &Path) -> Result<Certificate, FolderError> {
-    let mut found = Vec::new();
-    for file in files(path)? {
-        let read = Certificate::all_from_pem(&read_text(&file)?)
-            .map_err(|source| FolderError::Certificate { path: file.clone(), source })?;
-        // After the certificate itself a file may hold those of its CAs.
-        let first = read.into_iter().next();
-        found.push(first.ok_or(FolderError::NoBlock { path: file, label: pem::CERTIFICATE })?);
-    }
-    match found.pop() {
-        None => Err(FolderError::Nothing { path: path.to_owned(), what: "certificate" }),
-        Some(certificate) if found.is_empty() => Ok(certificate),
-        Some(_) => {
-            Err(FolderError::SeveralSigners { path: path.to_owned(), count: found.len() + 1 })
-        }
-    }
-}
-
-/// All blocks with `label` in the files of `dir`, each as PEM of its own.
-fn blocks(dir: &Path, label: &'static str) -> Result<Vec<Bytes>, FolderError> {
-    let mut found = Vec::new();
-    for path in files(dir)? {
-        let read = pem::parse(&read_text(&path)?)
-            .map_err(|source| FolderError::Pem { path: path.clone(), source })?;
-        let before = found.len();
-        let wanted = read.iter().filter(|block| block.label == label);
-        found.extend(wanted.map(|block| Bytes::from(pem::encode(label, &block.contents))));
-        if found.len() == before {
-            return Err(FolderError::NoBlock { path, label });
-        }
-    }
-    Ok(found)
+/// All blocks with `label` in a file, each as PEM of its own.
+fn blocks(path: PathBuf, label: &'static str) -> Result<Vec<Bytes>, FolderError> {
+    let read = pem::parse(&read_text(&path)?)
+        .map_err(|source| FolderError::Pem { path: path.clone(), source })?;
+    let wanted = read.iter().filter(|block| block.label == label);
+    let found = Vec::from_iter(wanted.map(|block| pem::encode(label, &block.contents).into()));
+    if found.is_empty() { Err(FolderError::NoBlock { path, label }) } else { Ok(found) }
 }
 
 /// The files of a directory by name, so that the result does not depend on the file system; none
@@ -289,8 +358,8 @@ fn read_bytes(path: &Path) -> Result<Vec<u8>, FolderError> {
     fs::read(path).map_err(failed)
 }
 
-fn read_text(path: &Path) -> Result<zeroize::Zeroizing<String>, FolderError> {
-    let bytes = read_bytes(path)?;
-    let text = String::from_utf8(bytes).map_err(|_| FolderError::NotText { path: path.to_owned() });
-    text.map(zeroize::Zeroizing::new)
+/// The text around the blocks may have any encoding, and the file may have a key too.
+fn read_text(path: &Path) -> Result<Zeroizing<String>, FolderError> {
+    let bytes = Zeroizing::new(read_bytes(path)?);
+    Ok(Zeroizing::new(String::from_utf8_lossy(&bytes).into_owned()))
 }

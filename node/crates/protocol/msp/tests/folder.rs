@@ -265,6 +265,50 @@ fn config_files() {
 }
 
 #[test]
+fn a_node_starts_with_a_warning_where_fabric_starts() {
+    let roles = |certificate: &str| {
+        let unit = |role: &str| {
+            format!("{{Certificate: '{certificate}', OrganizationalUnitIdentifier: {role}}}")
+        };
+        format!(
+            "NodeOUs: {{Enable: true, PeerOUIdentifier: {}, AdminOUIdentifier: {}}}",
+            unit("peer"),
+            unit("admin")
+        )
+    };
+    let another = Org::new("Org2MSP").ca.certificate().pem();
+    for (name, contents, warnings) in [
+        ("admincerts/cert.pem", String::new(), 1),
+        ("cacerts/ca.pem:Zone.Identifier", "[ZoneTransfer]\r\nZoneId=3\r\n".to_owned(), 1),
+        ("crls/cut.pem", "-----BEGIN X509 CRL-----\n".to_owned(), 1),
+        ("signcerts/README", "text".to_owned(), 1),
+        ("signcerts/zz.pem", another, 1),
+        ("config.yaml", roles("cacerts/localhost-7054.pem"), 1),
+        ("config.yaml", roles("cacerts\\ca.pem"), 1),
+        ("config.yaml", roles("cacerts/../cacerts/ca.pem"), 1),
+        ("config.yaml", roles("cacerts/ca.pem"), 0),
+    ] {
+        let folder = folder();
+        folder.put(name, &contents);
+        let read = weft_msp_folder::load_for_node(folder.dir.path(), &folder.org.msp_id).unwrap();
+        assert_eq!(read.warnings.len(), warnings, "{name}: {:?}", read.warnings);
+        assert_eq!(read.identity.certificate(), folder.signer.certificate(), "{name}");
+        assert!(Msp::new(&read.definition).unwrap().roles_enabled(), "{name}");
+        assert_eq!(folder.load().is_ok(), warnings == 0, "{name}");
+    }
+}
+
+#[test]
+fn a_copy_of_the_signing_certificate_changes_nothing() {
+    let folder = folder();
+    folder.put(
+        "signcerts/copy.pem",
+        [b"caf\xe9\n", folder.signer.certificate().pem().as_bytes()].concat(),
+    );
+    assert_eq!(folder.load().unwrap().1.certificate(), folder.signer.certificate());
+}
+
+#[test]
 fn folders_that_are_refused() {
     let check = |change: &dyn Fn(&Folder), expected: fn(&FolderError) -> bool| {
         let folder = folder();
@@ -291,12 +335,12 @@ fn folders_that_are_refused() {
         matches!(e, FolderError::NoBlock { label: "CERTIFICATE", .. })
     });
     check(&|folder| folder.put("cacerts/x.pem", [0xff, 0xfe]), |e| {
-        matches!(e, FolderError::NotText { .. })
+        matches!(e, FolderError::NoBlock { .. })
     });
     check(&|folder| folder.put("crls/x.pem", "-----BEGIN X509 CRL-----\n"), |e| {
         matches!(e, FolderError::Pem { .. })
     });
-    check(&|folder| folder.put("signcerts/second.pem", folder.signer.certificate().pem()), |e| {
+    check(&|folder| folder.put("signcerts/second.pem", folder.org.ca.certificate().pem()), |e| {
         matches!(e, FolderError::SeveralSigners { count: 2, .. })
     });
     check(
