@@ -17,7 +17,8 @@ use serde_yaml::{Mapping, Value};
 use weft_yaml::{Document, YamlError, scalar};
 
 use crate::{
-    AddressOverride, ExternalBuilder, KnownPeer, Problem, Settings, SettingsError, override_names,
+    AddressOverride, ExternalBuilder, KnownPeer, PeerSettings, Problem, Settings, SettingsError,
+    override_names,
 };
 
 pub use keys::{Handling, Keys};
@@ -69,19 +70,9 @@ pub fn load_with_findings<T: FromFabric>(
     yaml: &str,
     env: &[(String, String)],
 ) -> Result<Taken<T>, SettingsError> {
-    let whole = |source| SettingsError::Yaml { path: format!("{}.yaml", T::FILE), source };
+    let whole = unreadable::<T>;
     let file = Document::first(yaml).map_err(whole)?;
-    let document = file.value().and_then(weft_yaml::from_value::<Option<Mapping>>);
-    let document = Value::Mapping(document.map_err(whole)?.unwrap_or_default());
-    let mut values = Values::default();
-    flatten(T::PREFIX.to_owned(), &document, &mut values.left);
-    let is_fabrics = |name: &str| {
-        name.split('_').next() == Some(T::PREFIX) || name.starts_with("FABRIC_LOGGING_")
-    };
-    let set = env.iter().filter(|(_, value)| T::EMPTY_OVERRIDES || !value.is_empty());
-    values.left.extend(set.filter(|(name, _)| is_fabrics(name)).cloned());
-    values.left.retain(|_, value| !value.is_empty());
-
+    let mut values = Values::of::<T>(&file, env).map_err(whole)?;
     T::take(&mut values);
     values.take_shared(T::PREFIX);
     values.take_findings(T::PREFIX, T::KEYS);
@@ -103,6 +94,20 @@ pub fn load_with_findings<T: FromFabric>(
         }
         Err(error) => Err(values.in_fabrics_words(error)),
     }
+}
+
+fn unreadable<T: FromFabric>(source: YamlError) -> SettingsError {
+    SettingsError::Yaml { path: format!("{}.yaml", T::FILE), source }
+}
+
+/// Whether a peer's file and variables name CouchDB, also if no node would start with them.
+#[must_use]
+pub fn names_couchdb(yaml: &str, env: &[(String, String)]) -> bool {
+    let read = Document::first(yaml).and_then(|file| Values::of::<PeerSettings>(&file, env));
+    read.is_ok_and(|mut values| {
+        PeerSettings::take(&mut values);
+        values.value("ledger.couchdbCompatibility") == "true"
+    })
 }
 
 fn flatten(name: String, value: &Value, found: &mut BTreeMap<String, String>) {
@@ -145,6 +150,24 @@ pub struct Values {
 }
 
 impl Values {
+    /// The values of a file, and over them those of the variables.
+    fn of<T: FromFabric>(file: &Document, env: &[(String, String)]) -> Result<Self, YamlError> {
+        let document = weft_yaml::from_value::<Option<Mapping>>(file.value()?)?;
+        let mut values = Self::default();
+        flatten(
+            T::PREFIX.to_owned(),
+            &Value::Mapping(document.unwrap_or_default()),
+            &mut values.left,
+        );
+        let is_fabrics = |name: &str| {
+            name.split('_').next() == Some(T::PREFIX) || name.starts_with("FABRIC_LOGGING_")
+        };
+        let set = env.iter().filter(|(_, value)| T::EMPTY_OVERRIDES || !value.is_empty());
+        values.left.extend(set.filter(|(name, _)| is_fabrics(name)).cloned());
+        values.left.retain(|_, value| !value.is_empty());
+        Ok(values)
+    }
+
     fn map(&mut self, name: &str, path: &'static str, meaning: impl FnOnce(String) -> String) {
         match self.left.remove(name) {
             Some(value) => self.set(name, path, meaning(value)),

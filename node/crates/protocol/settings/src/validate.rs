@@ -284,7 +284,7 @@ impl Check {
         if value.is_empty() {
             return self.problem(path, "must be set");
         }
-        if !HostPort::parse(value).is_some_and(|address| valid_host(address.written_host)) {
+        if !is_address(value) {
             self.problem(path, format!("{value:?} is not host:port"));
         }
     }
@@ -583,6 +583,10 @@ fn names_chaincode(entry: &str) -> bool {
 fn names_channel(entry: &str) -> bool {
     let is_allowed = |c: char| matches!(c, 'a'..='z' | '0'..='9' | '.' | '-');
     entry.starts_with(|c: char| c.is_ascii_lowercase()) && entry.chars().all(is_allowed)
+}
+
+pub(crate) fn is_address(text: &str) -> bool {
+    HostPort::parse(text).is_some_and(|address| valid_host(address.written_host))
 }
 
 fn valid_host(host: &str) -> bool {

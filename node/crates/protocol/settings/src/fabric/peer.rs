@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use weft_yaml::{Document, scalar};
 
 use super::{FromFabric, Keys, Values, dialable, peer_keys, spelling};
+use crate::validate::is_address;
 use crate::{AddressOverride, KnownPeer, PeerSettings, Problem, builders};
 
 /// Fabric's own filters and decorators, whose work a peer always does.
@@ -87,15 +88,20 @@ impl FromFabric for PeerSettings {
 }
 
 impl Values {
-    /// The organization's other peers. A peer that has none names itself.
+    /// The organization's other peers. A peer that has none names itself. Fabric starts with any value,
+    /// also with the quotes that a Compose file's list leaves in it.
     fn take_bootstrap(&mut self) {
+        const NAME: &str = "CORE_PEER_GOSSIP_BOOTSTRAP";
         let own = self.value("externalAddress");
         let msp_id = self.value("msp.id");
         let listen = spelling::with_local_host(&self.value("listen"), "127.0.0.1");
-        for address in spelling::items(&self.or("CORE_PEER_GOSSIP_BOOTSTRAP", "")) {
-            if address != own && address != listen {
+        let list = self.or(NAME, "").replace(['"', '\''], "");
+        for address in spelling::items(&list).into_iter().filter(|it| *it != own && *it != listen) {
+            if is_address(address) {
                 self.known_peers
                     .push(KnownPeer { address: address.to_owned(), msp_id: msp_id.clone() });
+            } else {
+                self.report(NAME, "an entry that is not host:port is left out");
             }
         }
     }

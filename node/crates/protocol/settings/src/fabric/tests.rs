@@ -39,6 +39,17 @@ fn fabrics_variables_override_its_file_and_ours_both() {
     assert!(with::<PeerSettings>(CORE, &[]).unwrap().0.tls.client_root_cas.is_empty());
 }
 
+#[test]
+fn a_peer_starts_with_any_list_of_bootstrap_peers() {
+    let read = |list| {
+        let read = taken::<PeerSettings>(CORE, &[("CORE_PEER_GOSSIP_BOOTSTRAP", list)]).unwrap();
+        let known = Vec::from_iter(read.settings.known_peers.into_iter().map(|peer| peer.address));
+        (known.join(" "), read.findings.len())
+    };
+    assert_eq!(read("\"a:7051 b:8051\""), ("a:7051 b:8051".to_owned(), 0));
+    assert_eq!(read("a b:8051 grpc://c:1"), ("b:8051".to_owned(), 2));
+}
+
 const ORDERER: &str = "General: {LocalMSPID: A, TLS: {Certificate: c, PrivateKey: k, \
     RootCAs: [my certs/r], ClientAuthRequired: true, ClientRootCAs: [r]}}";
 
