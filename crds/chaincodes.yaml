@@ -147,7 +147,7 @@ spec:
                   x-kubernetes-validations:
                   - message: set exactly one of organizations and policy
                     rule: has(self.organizations) != has(self.policy)
-                maxItems: 100
+                maxItems: 1000
                 type: array
                 x-kubernetes-list-map-keys:
                 - name

@@ -176,7 +176,7 @@ pub struct ChaincodeSpec {
     /// channel has their hashes. A change upgrades the contract's definition. One that was
     /// committed cannot be removed, and its `blockToLive` cannot change.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 100), transform = by_name)]
+    #[schemars(length(max = 1000), transform = by_name)]
     pub collections: Vec<CollectionSpec>,
     /// Fabric's file of collections, such as `collections_config.json`, relative to the manifest.
     /// `weft up` reads it in the place of `collections`. For a cluster, use
