@@ -8,6 +8,8 @@ mod manifest;
 mod metrics;
 mod part;
 mod report;
+mod settings;
+mod variables;
 
 use clap::Subcommand;
 

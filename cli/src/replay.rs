@@ -98,7 +98,7 @@ async fn replay_on(
 ) -> Result<Option<(Report, Compared)>, CommandError> {
     let snapshot = history.start.as_ref().map(|start| start.directory.as_path());
     let replaying = Replaying { plan: plan_file, shows_output: plan.shows_output };
-    let starting = scratch.start(&history.channel, snapshot, Some(replaying));
+    let starting = scratch.start(&history.channel, snapshot, false, Some(replaying));
     let (input, results, earlier) = patiently("starting the contract", starting).await?;
     if earlier.height > *plan.blocks.start() {
         drop(input);

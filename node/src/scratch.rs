@@ -34,7 +34,7 @@ use weft_settings::Storage;
 use weft_snapshot::Snapshot;
 use weft_types::ChannelId;
 use weft_validation::OnForeignRule;
-use weft_validation::comparison::{Compared, DefinedChaincode, Message, Tally};
+use weft_validation::comparison::{CommitHashes, Compared, DefinedChaincode, Message, Tally};
 
 use self::replay::Replay;
 use crate::chain::read_block;
@@ -61,6 +61,9 @@ pub struct ScratchArgs {
     /// The plan of a replay, as JSON.
     #[arg(long, value_name = "FILE")]
     replay: Option<PathBuf>,
+    /// The blocks are those of a peer on CouchDB.
+    #[arg(long)]
+    couchdb: bool,
 }
 
 /// Compares until the input ends or a block differs.
@@ -71,15 +74,22 @@ pub async fn run(args: ScratchArgs) -> anyhow::Result<()> {
 fn compare(args: &ScratchArgs) -> anyhow::Result<()> {
     let channel = ChannelId::new(&args.channel)?;
     let store = open(args, &channel)?;
-    let stored = TALLY.get(&*store)?.map(|json| serde_json::from_slice(&json)).transpose()?;
+    let stored: Option<Tally> =
+        TALLY.get(&*store)?.map(|json| serde_json::from_slice(&json)).transpose()?;
     let plan = args.replay.as_deref().map(read_plan).transpose()?;
+    let imitates_couchdb = plan.as_ref().is_some_and(|plan| plan.imitates_couchdb);
+    let commit_hashes = match stored.as_ref().and_then(|tally| tally.rewritten_at) {
+        Some(_) => CommitHashes::Rewritten,
+        None if args.couchdb || imitates_couchdb => CommitHashes::OfCouchDb,
+        None => CommitHashes::Equal,
+    };
     let options = ReplayOptions {
         pool: Pool::new(0)?,
         on_foreign: OnForeignRule::Refuse,
+        commit_hashes,
         history: plan.is_some(),
         msp_id: None,
     };
-    let imitates_couchdb = plan.as_ref().is_some_and(|plan| plan.imitates_couchdb);
     let dialect = if imitates_couchdb { Dialect::CouchDb } else { Dialect::Weft };
     let limits = QueryLimits { dialect, ..QueryLimits::default() };
     let replayer = Replayer::new(Ledger::open(store, channel)?.with_query_limits(limits), options);

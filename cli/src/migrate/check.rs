@@ -1,7 +1,7 @@
 //! `weft migrate check`: reads a node, compares its ledgers, and writes the report.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::Args;
 use futures::future::join_all;
@@ -9,15 +9,13 @@ use indicatif::MultiProgress;
 use tokio::sync::watch;
 use weft_base::report;
 use weft_client::Peer;
-use weft_ops::yaml_file;
-use weft_settings::fabric::FromFabric;
-use weft_settings::{OrdererSettings, PeerSettings};
 use weft_types::ChannelId;
 
 use super::compare::Comparison;
-use super::findings::{Finding, Findings, Severity, parse_variables, sentence};
+use super::findings::{Finding, Findings, Severity, sentence};
 use super::metrics::Metrics;
 use super::report::{ChannelReport, PackageReport, Report, Verdict};
+use super::settings::{Settings, SettingsArgs};
 use crate::answer::{CommandError, Output, create_shared_directory, put, save};
 use crate::network::Signals;
 use crate::scratch::{PeerArgs, Source, Start, lock};
@@ -40,15 +38,8 @@ pub struct CheckArgs {
     /// Begin the snapshot's channel with it, instead of block 0; can be repeated.
     #[arg(long, value_name = "DIR")]
     snapshot: Vec<PathBuf>,
-    /// A peer's core.yaml.
-    #[arg(long, value_name = "FILE")]
-    peer_settings: Option<PathBuf>,
-    /// An orderer's orderer.yaml.
-    #[arg(long, value_name = "FILE")]
-    orderer_settings: Option<PathBuf>,
-    /// The nodes' variables, one NAME=VALUE a line, as `env` prints them.
-    #[arg(long, value_name = "FILE")]
-    env: Option<PathBuf>,
+    #[command(flatten)]
+    settings: SettingsArgs,
     /// The directory for report.txt, report.json and, while it runs, a copy of the ledgers.
     #[arg(long, value_name = "DIR", default_value = "weft-migration")]
     out: PathBuf,
@@ -65,18 +56,16 @@ pub(super) async fn run(args: CheckArgs, output: Output) -> Result<(), CommandEr
         Some(directory) => Source::of_files(directory)?,
         None => args.peer.connect().map(|(to, signer)| Source::Running(Peer::new(to, signer)))?,
     };
-    let env = args.env.as_deref().map(read).transpose()?;
-    let env = parse_variables(&env.unwrap_or_default());
-    let mut findings = Vec::new();
-    let settings = check_settings(&args, &env, &mut findings)?;
+    let Settings { read, env, has_couchdb, mut findings } = args.settings.check()?;
     let channels = source.choose_channels(&args.channel).await?;
     let starts = Start::of_snapshots(&args.snapshot, &channels)?;
     create_shared_directory(&args.out)?;
     let _lock = lock(&args.out, "check", "--out")?;
     let packages = check_packages(&source, &env, &mut findings).await;
-    let channels = compare_all(&args, &source, channels, &starts, &mut findings).await?;
+    let channels =
+        compare_all(&args, &source, channels, &starts, has_couchdb, &mut findings).await?;
 
-    let report = Report::new(source.name(), channels, packages, settings, findings);
+    let report = Report::new(source.name(), channels, packages, read, findings);
     let json = Output::Json.structured(&report)?.unwrap_or_default();
     let text = report.to_string();
     save(&args.out.join("report.json"), json.as_bytes(), true)?;
@@ -94,54 +83,6 @@ pub(super) async fn run(args: CheckArgs, output: Output) -> Result<(), CommandEr
         Verdict::Blocked => Err("the check has found blockers".into()),
         Verdict::Incomplete => Err("the check is incomplete".into()),
     }
-}
-
-fn read(path: &Path) -> Result<String, CommandError> {
-    Ok(yaml_file::read(path)
-        .map_err(|error| format!("failed to read {}: {error}", path.display()))?)
-}
-
-/// Returns the names of what was read.
-fn check_settings(
-    args: &CheckArgs,
-    env: &[(String, String)],
-    findings: &mut Vec<Finding>,
-) -> Result<Vec<String>, CommandError> {
-    let peer = check_file::<PeerSettings>(args.peer_settings.as_deref(), "peer", env, findings)?;
-    let orderer = args.orderer_settings.as_deref();
-    let orderer = check_file::<OrdererSettings>(orderer, "orderer", env, findings)?;
-    let files = Vec::from_iter(peer.into_iter().chain(orderer));
-    let variables = args.env.iter().filter(|_| !files.is_empty());
-    let variables = Vec::from_iter(variables.map(|file| file.display().to_string()));
-    Ok([files, variables].concat())
-}
-
-fn check_file<T: FromFabric>(
-    file: Option<&Path>,
-    node: &str,
-    env: &[(String, String)],
-    findings: &mut Vec<Finding>,
-) -> Result<Option<String>, CommandError> {
-    let mut found = Findings::about(format!("the {node}'s settings"));
-    let name = match file {
-        Some(file) => {
-            found.add_settings::<T>(&read(file)?, env);
-            if env.is_empty() {
-                let problem = "No variables were given, and they may override the file.";
-                found.add(Severity::NotChecked, problem, "Pass them as --env.");
-            }
-            Some(file.display().to_string())
-        }
-        None => {
-            let remedy = format!(
-                "If your {node}s move, pass its file as --{node}-settings, and its variables as --env."
-            );
-            found.add(Severity::NotChecked, "No file was given.", &remedy);
-            None
-        }
-    };
-    findings.extend(found.all);
-    Ok(name)
 }
 
 async fn check_packages(
@@ -183,6 +124,7 @@ async fn compare_all(
     source: &Source,
     channels: Vec<ChannelId>,
     starts: &BTreeMap<ChannelId, Start>,
+    has_couchdb: bool,
     findings: &mut Vec<Finding>,
 ) -> Result<Vec<ChannelReport>, CommandError> {
     let metrics = Metrics::new()?;
@@ -197,6 +139,7 @@ async fn compare_all(
         start: starts.get(channel),
         directory: args.out.join(SCRATCH).join(channel.as_str()),
         follows: args.follow,
+        has_couchdb,
         metrics: metrics.of(channel),
         bars: &bars,
         interrupted: interrupted.clone(),

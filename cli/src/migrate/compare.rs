@@ -25,6 +25,8 @@ pub(super) struct Comparison<'a> {
     /// For the scratch ledger.
     pub directory: PathBuf,
     pub follows: bool,
+    /// Whether the peer runs on CouchDB.
+    pub has_couchdb: bool,
     pub metrics: ChannelMetrics,
     pub bars: &'a MultiProgress,
     pub interrupted: watch::Receiver<bool>,
@@ -69,6 +71,9 @@ impl Comparison<'_> {
         let scratch = Scratch::open(self.directory.clone(), &origin)?;
         let fed = self.compare(&chain, &scratch, result).await?;
         result.is_complete = result.stop.is_none() && result.equal.height >= result.height;
+        if let Some(block) = result.equal.rewritten_at {
+            findings.add_rewritten(block);
+        }
         if let Some(stop) = &result.stop {
             self.metrics.differences.set(1);
             self.tell(&stop.to_string());
@@ -119,7 +124,7 @@ impl Comparison<'_> {
         result: &mut ChannelReport,
     ) -> Result<Result<(), CommandError>, CommandError> {
         let snapshot = self.start.map(|start| start.directory.as_path());
-        let starting = scratch.start(self.channel, snapshot, None);
+        let starting = scratch.start(self.channel, snapshot, self.has_couchdb, None);
         let (input, results, earlier) =
             crate::patiently("preparing a scratch ledger", starting).await?;
         if earlier.height > result.height {

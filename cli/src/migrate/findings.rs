@@ -103,7 +103,12 @@ impl Findings {
     /// The end of a comparison before the last block.
     pub(super) fn add_stop(&mut self, stop: &Stop) {
         let remedy = match stop {
-            Stop::Code { .. } | Stop::CommitHash { .. } => {
+            Stop::CommitHash { .. } => {
+                "If the peer runs on CouchDB, pass its settings. Otherwise check a second peer. If the \
+                 peers disagree, repair this one. If they agree, do not move, and send this report to \
+                 Weft's maintainers."
+            }
+            Stop::Code { .. } => {
                 "Check a second peer. If the peers disagree, repair this one. If they agree, do not \
                  move, and send this report to Weft's maintainers."
             }
@@ -114,6 +119,19 @@ impl Findings {
             Stop::Unrecorded { .. } => "Check a peer instead.",
         };
         self.add(Severity::Blocker, sentence(&stop.to_string()), remedy);
+    }
+
+    /// The block from which on a peer on CouchDB has commit hashes of its own.
+    pub(super) fn add_rewritten(&mut self, block: u64) {
+        let problem = format!(
+            "From block {block} on, only validation codes were compared. That block sets a key's policy, \
+             and a peer on CouchDB then hashes the value as CouchDB has rewritten it."
+        );
+        self.add(
+            Severity::NotChecked,
+            problem,
+            "To compare all commit hashes, check a peer on LevelDB.",
+        );
     }
 
     /// A chaincode of a channel's newest state.
@@ -136,9 +154,13 @@ impl Findings {
         }
     }
 
-    /// One of Fabric's settings files, with the node's variables.
-    pub(super) fn add_settings<T: FromFabric>(&mut self, yaml: &str, env: &[(String, String)]) {
-        let (problems, verdict) = match load_with_findings::<T>(yaml, env) {
+    /// One of Fabric's settings files, with the node's variables. Without the file, a problem may be the lack of a value that it has.
+    pub(super) fn add_settings<T: FromFabric>(
+        &mut self,
+        yaml: Option<&str>,
+        env: &[(String, String)],
+    ) {
+        let (problems, verdict) = match load_with_findings::<T>(yaml.unwrap_or(""), env) {
             Ok(taken) => (taken.findings, "is not honoured"),
             Err(SettingsError::Invalid(problems)) => (problems, "keeps a node from starting"),
             Err(error) => {
@@ -146,7 +168,12 @@ impl Findings {
             }
         };
         for Problem { path, reason } in problems {
-            self.add(Severity::Blocker, format!("{path} {verdict}."), &sentence(&reason));
+            if yaml.is_some() || env.iter().any(|(name, _)| *name == path) {
+                self.add(Severity::Blocker, format!("{path} {verdict}."), &sentence(&reason));
+            } else {
+                let remedy = format!("Pass the node's {}.yaml too.", T::FILE);
+                self.add(Severity::Incomplete, sentence(&format!("{path}: {reason}")), &remedy);
+            }
         }
     }
 
@@ -202,22 +229,6 @@ pub(super) fn sentence(text: &str) -> String {
     let mut letters = text.trim_end_matches('.').chars();
     let first = letters.next().into_iter().flat_map(char::to_uppercase);
     first.chain(letters).chain(['.']).collect()
-}
-
-/// The variables in the lines of `env`, of a shell script or of a Compose file's list.
-pub(super) fn parse_variables(text: &str) -> Vec<(String, String)> {
-    let parse = |line: &str| {
-        let line = line.trim().trim_start_matches("- ").trim_start_matches("export ").trim_start();
-        let (name, value) = unquoted(line).split_once('=')?;
-        let is_name = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
-        is_name.then(|| (name.to_owned(), unquoted(value).to_owned()))
-    };
-    text.lines().filter_map(parse).collect()
-}
-
-fn unquoted(text: &str) -> &str {
-    let inner = |quote: char| text.strip_prefix(quote)?.strip_suffix(quote);
-    inner('"').or_else(|| inner('\'')).unwrap_or(text)
 }
 
 #[cfg(test)]

@@ -60,15 +60,21 @@ fn chaincodes() {
 #[test]
 fn settings() {
     let with = |more: &str| {
-        let env = parse_variables(&format!(
+        let env = crate::migrate::variables::parse(&format!(
             "CORE_PEER_LOCALMSPID=Org1MSP\nCORE_PEER_MSPCONFIGPATH=msp\nCORE_PEER_ADDRESS=peer:7051\n\
              CORE_PEER_TLS_CERT_FILE=a\nCORE_PEER_TLS_KEY_FILE=b\nCORE_PEER_TLS_ROOTCERT_FILE=c\n{more}"
         ));
-        move |findings: &mut Findings| findings.add_settings::<PeerSettings>("", &env)
+        move |findings: &mut Findings| findings.add_settings::<PeerSettings>(None, &env.unwrap())
     };
     check(with(""), &[]);
     check(with("CORE_PEER_TLS_ENABLED=false"), &[(Severity::Blocker, "from starting")]);
     check(with("CORE_PEER_LOCALMSPTYPE=idemix"), &[(Severity::Blocker, "not honoured")]);
+
+    let alone = [("CORE_PEER_ID".to_owned(), "peer0".to_owned())];
+    let mut findings = Findings::about("subject");
+    findings.add_settings::<PeerSettings>(None, &alone);
+    let gravest = findings.all.iter().map(|finding| finding.severity).min();
+    assert_eq!(gravest, Some(Severity::Incomplete));
 }
 
 #[test]
@@ -84,18 +90,4 @@ fn packages() {
     check(add(service("{{.peer}}:9999")), &[(Severity::NotChecked, "")]);
     check(add(source), &[(Severity::NotChecked, "not built")]);
     check(add("no archive".into()), &[(Severity::Blocker, "")]);
-}
-
-#[test]
-fn variables_are_read_as_people_write_them() {
-    let expected = [("A_B".to_owned(), "x=1 y".to_owned())];
-    for line in [
-        "A_B=x=1 y\r\n",
-        "export A_B='x=1 y'",
-        "  - A_B=x=1 y",
-        "- \"A_B=x=1 y\"",
-        "# C=1\nA_B=\"x=1 y\"",
-    ] {
-        assert_eq!(parse_variables(line), expected, "{line}");
-    }
 }

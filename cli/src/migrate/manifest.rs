@@ -54,6 +54,9 @@ pub struct ManifestArgs {
     /// Give each new peer a Service of this type, for that address.
     #[arg(long, value_name = "TYPE", requires = "address", value_parser = ["LoadBalancer", "NodePort"])]
     service: Option<String>,
+    /// Endorse as peers on CouchDB do. It is needed while any member of the channels has such peers.
+    #[arg(long)]
+    couchdb: bool,
     #[command(flatten)]
     cas: CaArgs,
     /// A new directory for manifest.yaml, secrets.yaml and the packages.
@@ -93,6 +96,7 @@ pub(super) async fn run(args: ManifestArgs, output: Output) -> Result<(), Comman
         replicas: args.peers,
         address: args.address.as_deref(),
         service: args.service.as_deref(),
+        has_couchdb: args.couchdb,
         ca: json!(cas.spec),
     };
     let mut manifest: String = cas.config_map.iter().map(to_document).collect();
@@ -106,6 +110,10 @@ pub(super) async fn run(args: ManifestArgs, output: Output) -> Result<(), Comman
     };
     if args.address.is_none() {
         let note = "without --address the new peers announce their Services, which only the cluster resolves";
+        written.notes.push(note.to_owned());
+    }
+    if !args.couchdb {
+        let note = "if any member's peers run on CouchDB, the new peers need --couchdb to endorse the same bytes";
         written.notes.push(note.to_owned());
     }
     let has_packages = written.save_packages(&peer, &part, &args.out.join(PACKAGES)).await?;

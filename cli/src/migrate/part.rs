@@ -41,6 +41,8 @@ pub(super) struct Peers<'a> {
     pub address: Option<&'a str>,
     /// The type of the Service that each has for callers from outside.
     pub service: Option<&'a str>,
+    /// Whether they endorse as peers on CouchDB do.
+    pub has_couchdb: bool,
     /// `spec.ca`.
     pub ca: Value,
 }
@@ -82,6 +84,8 @@ impl Part {
         set(&mut own, "spec.ca", peers.ca.clone());
         set(&mut own, "spec.peers.replicas", json!(peers.replicas));
         set(&mut own, "spec.peers.node.address", json!(peers.address));
+        let config = peers.has_couchdb.then(|| json!({"ledger.couchdbCompatibility": "true"}));
+        set(&mut own, "spec.peers.node.config", json!(config));
         let service = peers.service.map(|kind| json!({"type": kind, "perNode": true}));
         set(&mut own, "spec.peers.node.service", json!(service));
         set(

@@ -40,9 +40,20 @@ fn the_manifest_of_a_member_changes_only_its_anchor_peers() {
 
     let ca = json!({"external": {"bundleRef": {"name": "org1-bundle"}}});
     let text = part
-        .manifest(&Peers { name: "org1", replicas: 1, address: None, service: None, ca })
+        .manifest(&Peers {
+            name: "org1",
+            replicas: 1,
+            address: None,
+            service: None,
+            has_couchdb: true,
+            ca,
+        })
         .unwrap();
     let manifest = weft_model::manifest::Manifest::parse(&text).unwrap();
+    assert_eq!(
+        manifest.organizations[0].spec.peers.node.config["ledger.couchdbCompatibility"],
+        "true"
+    );
     let described = weft_model::validate(&manifest).unwrap().remove(0);
     let msp = ExternalMsp::new(&part.msp()).unwrap();
     let (_, msp) = bundle::parse(&bundle::of_parts(msp.id(), msp.parts())).unwrap();

@@ -79,6 +79,7 @@ impl Scratch {
         &self,
         channel: &ChannelId,
         snapshot: Option<&Path>,
+        has_couchdb: bool,
         replaying: Option<Replaying<'_>>,
     ) -> Result<(Input, Results, Tally), CommandError> {
         let program = installed::find(NODE)
@@ -89,6 +90,7 @@ impl Scratch {
         if let Some(snapshot) = snapshot {
             command.arg("--snapshot").arg(snapshot);
         }
+        command.args(has_couchdb.then_some("--couchdb"));
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         if let Some(Replaying { plan, shows_output }) = replaying {
             command.arg("--replay").arg(plan);

@@ -104,23 +104,51 @@ pub fn compare_codes(
     })
 }
 
-/// Compares a block's commit hash with the recorded one. Returns `false` if either side has none, as
-/// in a chain from before Fabric 1.4.2.
-///
-/// # Errors
-/// The difference.
-pub fn compare_commit_hashes(
-    number: BlockNumber,
-    recorded: &[u8],
-    computed: &[u8],
-) -> Result<bool, Stop> {
-    if recorded.is_empty() || computed.is_empty() {
-        return Ok(false);
+/// What the recorded commit hashes can be expected to be.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CommitHashes {
+    /// Equal to Weft's.
+    Equal,
+    /// Equal until a transaction sets only a key's policy. A peer on CouchDB then hashes that key's value
+    /// as CouchDB has rewritten it.
+    OfCouchDb,
+    /// That has happened. Each hash covers the one before, so all later ones differ.
+    Rewritten,
+}
+
+impl CommitHashes {
+    /// Compares a block's commit hash with the recorded one. Returns `false` if they cannot be compared,
+    /// also if either side has none, as in a chain from before Fabric 1.4.2.
+    ///
+    /// # Errors
+    /// The difference.
+    pub fn compare(
+        &mut self,
+        number: BlockNumber,
+        [recorded, computed]: [&[u8]; 2],
+        transactions: &[Checked],
+    ) -> Result<bool, Stop> {
+        if recorded.is_empty() || computed.is_empty() || *self == Self::Rewritten {
+            return Ok(false);
+        }
+        if recorded == computed {
+            return Ok(true);
+        }
+        if *self == Self::OfCouchDb && transactions.iter().any(sets_only_a_policy) {
+            *self = Self::Rewritten;
+            return Ok(false);
+        }
+        let [recorded, computed] = [recorded, computed].map(hex::encode);
+        Err(Stop::CommitHash { block: number, recorded, computed })
     }
-    (recorded == computed).then_some(true).ok_or_else(|| Stop::CommitHash {
-        block: number,
-        recorded: hex::encode(recorded),
-        computed: hex::encode(computed),
+}
+
+/// Whether it sets the policy of a public key without writing its value.
+fn sets_only_a_policy(transaction: &Checked) -> bool {
+    let Outcome::Endorsed(Ok(endorsed)) = &transaction.outcome else { return false };
+    endorsed.rwset.namespaces.iter().map(|part| &part.public).any(|public| {
+        let is_written = |key: &str| public.writes.iter().any(|write| write.key == key);
+        public.metadata_writes.iter().any(|write| !is_written(&write.key))
     })
 }
 
@@ -140,8 +168,10 @@ pub struct EqualBlock<'a> {
     pub transactions: &'a [Checked],
     /// Their codes.
     pub codes: &'a [ValidationCode],
-    /// Whether both sides have a commit hash.
+    /// Whether the commit hashes were compared.
     pub has_commit_hash: bool,
+    /// What they are from this block on.
+    pub commit_hashes: CommitHashes,
 }
 
 /// What was compared and found equal.
@@ -156,6 +186,9 @@ pub struct Tally {
     pub codes: BTreeMap<String, u64>,
     /// The blocks whose commit hashes were compared.
     pub commit_hashes: u64,
+    /// The first block whose commit hash covers a value that CouchDB has rewritten.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rewritten_at: Option<BlockNumber>,
     /// The valid updates of the config.
     pub config_updates: u64,
     /// The valid transactions that write private data.
@@ -188,6 +221,9 @@ impl Tally {
         debug_assert_eq!(block.number, self.height, "blocks are counted in order");
         self.height = block.number.saturating_add(1);
         self.commit_hashes += u64::from(block.has_commit_hash);
+        if block.commit_hashes == CommitHashes::Rewritten {
+            self.rewritten_at.get_or_insert(block.number);
+        }
         for (transaction, code) in block.transactions.iter().zip(block.codes) {
             match self.codes.get_mut(code.as_str_name()) {
                 Some(count) => *count += 1,

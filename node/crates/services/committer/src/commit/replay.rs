@@ -16,7 +16,7 @@ use weft_ledger::{Ledger, LedgerError};
 use weft_protos::common::Block;
 use weft_types::block::{self, metadata};
 use weft_types::{BlockNumber, ChannelId, TxFilter};
-use weft_validation::comparison::{EqualBlock, Stop, compare_codes, compare_commit_hashes};
+use weft_validation::comparison::{CommitHashes, EqualBlock, Stop, compare_codes};
 use weft_validation::lifecycle::implicit_collection;
 use weft_validation::transaction::Checked;
 use weft_validation::{
@@ -40,6 +40,8 @@ pub struct ReplayOptions {
     pub pool: Pool,
     /// What happens at a rule that is not implemented.
     pub on_foreign: OnForeignRule,
+    /// What the recorded commit hashes are at the ledger's height.
+    pub commit_hashes: CommitHashes,
     /// Whether the history of keys is kept.
     pub history: bool,
     /// The organization whose implicit collections the ledger's peer stores, if it has a peer.
@@ -154,10 +156,11 @@ impl Replayer {
             .spawn(move || check_all(progress, &blocks, &pool, &next))
             .map_err(ReplayError::Thread)?;
         let mut validator = Validator::new(self.options.on_foreign);
+        let mut hashes = self.options.commit_hashes;
         for group in groups {
             let Ok(group) = group else { return Ok(Flow::Break(group.err())) };
             for block in group {
-                let flow = self.commit(&mut validator, block, &mut on_equal)?;
+                let flow = self.commit(&mut validator, &mut hashes, block, &mut on_equal)?;
                 if flow.is_break() {
                     return Ok(flow);
                 }
@@ -169,6 +172,7 @@ impl Replayer {
     fn commit(
         &self,
         validator: &mut Validator,
+        hashes: &mut CommitHashes,
         prechecked: Prechecked,
         on_equal: &mut impl FnMut(EqualBlock<'_>) -> ControlFlow<(), Batch>,
     ) -> Result<Flow, ReplayError> {
@@ -185,7 +189,7 @@ impl Replayer {
         let prepared = self.ledger.preparer().prepare(block, filter, &validated.updates, history);
         let computed_hash = self.ledger.next_commit_hash(&prepared);
         let compared = equal_codes
-            .and_then(|()| compare_commit_hashes(number, &recorded_hash, &computed_hash));
+            .and_then(|()| hashes.compare(number, [&recorded_hash, &computed_hash], &transactions));
         let Ok(has_commit_hash) = compared else { return Ok(Flow::Break(compared.err())) };
 
         let mut extra = self.private_changes(number, &transactions, &validated)?;
@@ -195,6 +199,7 @@ impl Replayer {
             transactions: &transactions,
             codes: &validated.codes,
             has_commit_hash,
+            commit_hashes: *hashes,
         };
         let ControlFlow::Continue(more) = on_equal(equal) else { return Ok(Flow::Break(None)) };
         extra.extend(more);

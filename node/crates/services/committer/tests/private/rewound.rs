@@ -13,7 +13,7 @@ use weft_protos::common::{Block, BlockMetadataIndex};
 use weft_testkit::draft::CHANNEL;
 use weft_types::{ChannelId, ValidationCode};
 use weft_validation::OnForeignRule;
-use weft_validation::comparison::Stop;
+use weft_validation::comparison::{CommitHashes, Stop};
 
 use crate::world::{BOTH, ONE, Peer, SHORT, Tx, World};
 
@@ -23,9 +23,18 @@ fn blocks(peer: &Peer, height: usize) -> Vec<Block> {
 
 /// The stop, and the height that was reached.
 fn replay(store: &Arc<dyn Kv>, blocks: Vec<Block>) -> (Option<Stop>, u64) {
+    replay_with(store, blocks, CommitHashes::Equal)
+}
+
+fn replay_with(
+    store: &Arc<dyn Kv>,
+    blocks: Vec<Block>,
+    commit_hashes: CommitHashes,
+) -> (Option<Stop>, u64) {
     let options = ReplayOptions {
         pool: Pool::new(2).unwrap(),
         on_foreign: OnForeignRule::Refuse,
+        commit_hashes,
         history: true,
         msp_id: Some("Org1MSP".to_owned()),
     };
@@ -151,5 +160,30 @@ async fn a_replay_ends_before_the_first_block_that_differs() {
     assert!(matches!(damaged, Stop::Refused { block: 2, .. }), "{damaged}");
     let (of_orderer, _) = replay(&empty(), world.chain.clone());
     assert_eq!(of_orderer, Some(Stop::Unrecorded { block: 1 }));
+    peer.channels.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn couchdb_excuses_other_commit_hashes_only_from_a_keys_new_policy_on() {
+    let mut world = World::new().await;
+    world.order_other();
+    let mut guarding = world.draft();
+    guarding.set.write_policy(weft_testkit::draft::CHAINCODE, "key", "OR('Org1MSP.peer')");
+    world.order(&[guarding.envelope()]);
+    world.order_other();
+    let peer = world.peer(1).await;
+    let height = |differing_from: usize, expected: CommitHashes| {
+        let mut blocks = blocks(&peer, 5);
+        for block in &mut blocks[differing_from..] {
+            let entries = &mut block.metadata.as_mut().unwrap().metadata;
+            let mut hash = entries[BlockMetadataIndex::CommitHash as usize].to_vec();
+            *hash.last_mut().unwrap() ^= 1;
+            entries[BlockMetadataIndex::CommitHash as usize] = hash.into();
+        }
+        replay_with(&empty(), blocks, expected).1
+    };
+    assert_eq!(height(3, CommitHashes::OfCouchDb), 5);
+    assert_eq!(height(2, CommitHashes::OfCouchDb), 2);
+    assert_eq!(height(3, CommitHashes::Equal), 3);
     peer.channels.shutdown().await;
 }
