@@ -72,6 +72,21 @@ pub(crate) fn is_loopback(address: &str) -> bool {
     ip.map_or(host == "localhost", |ip| ip.is_loopback())
 }
 
+pub(crate) fn is_address(text: &str) -> bool {
+    HostPort::parse(text).is_some_and(|address| valid_host(address.written_host))
+}
+
+pub(crate) fn valid_host(host: &str) -> bool {
+    let bracketed = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
+    match bracketed {
+        Some(address) => address.parse::<std::net::Ipv6Addr>().is_ok(),
+        None => {
+            !host.is_empty()
+                && host.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_'))
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

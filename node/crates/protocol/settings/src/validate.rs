@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use weft_base::address::HostPort;
 
-use crate::addresses::is_loopback;
+use crate::addresses::{is_address, is_loopback, valid_host};
 use crate::pruning::{self, Owner};
 use crate::shared::{Backup, ClientAuth, Limits, Logging, Msp, Operations, Storage, Tls};
 use crate::{
@@ -583,19 +583,4 @@ fn names_chaincode(entry: &str) -> bool {
 fn names_channel(entry: &str) -> bool {
     let is_allowed = |c: char| matches!(c, 'a'..='z' | '0'..='9' | '.' | '-');
     entry.starts_with(|c: char| c.is_ascii_lowercase()) && entry.chars().all(is_allowed)
-}
-
-pub(crate) fn is_address(text: &str) -> bool {
-    HostPort::parse(text).is_some_and(|address| valid_host(address.written_host))
-}
-
-fn valid_host(host: &str) -> bool {
-    let bracketed = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
-    match bracketed {
-        Some(address) => address.parse::<std::net::Ipv6Addr>().is_ok(),
-        None => {
-            !host.is_empty()
-                && host.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_'))
-        }
-    }
 }

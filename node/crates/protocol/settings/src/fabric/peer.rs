@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use weft_yaml::{Document, scalar};
 
 use super::{FromFabric, Keys, Values, dialable, peer_keys, spelling};
-use crate::validate::is_address;
+use crate::addresses::is_address;
 use crate::{AddressOverride, KnownPeer, PeerSettings, Problem, builders};
 
 /// Fabric's own filters and decorators, whose work a peer always does.
