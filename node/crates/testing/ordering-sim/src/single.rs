@@ -245,6 +245,8 @@ fn a_leader_gains_no_time_by_ordering_a_config_update() {
     single.give(Input::Probed { ahead: false }).unwrap();
     let held = single.transact(1);
     single.at += fixture::ELECTION_MS;
+    // The core learns the time, and acts on it only after the config block.
+    single.core.take(single.now(), Input::Report { pause_ms: 0 }).unwrap();
     let bundle = fixture::bundle(&single.store.block(0).unwrap().unwrap());
     let applied = consenters::applied(&bundle, &Bytes::new(), 1).unwrap();
     let entry = Entry::config(encode(&single.config()), weft_engine::Change::None);
