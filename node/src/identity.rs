@@ -144,7 +144,7 @@ impl MspFolder {
         }
     }
 
-    /// A new fault may be a file that is being written. Without it, a revocation could be lost.
+    /// A new fault may be a file that is being written. Without it, a CA could be lost.
     fn read_again(&self) -> Result<NodeFolder, FolderError> {
         let mut read = read(&self.dir, &self.id)?;
         let is_new = |fault: &FolderError| !self.passed_over.contains(&describe(fault, &self.dir));

@@ -168,7 +168,7 @@ pub fn load(dir: &Path, msp_id: &MspId) -> Result<(FabricMspConfig, SigningIdent
 /// CA, and `config.yaml` may name files outside the directory.
 ///
 /// # Errors
-/// [`FolderError`] for any other fault.
+/// [`FolderError`] for any other fault, and unlike in Fabric for a file in `crls`.
 pub fn load_for_node(dir: &Path, msp_id: &MspId) -> Result<NodeFolder, FolderError> {
     let reader = Reader { dir, warnings: Some(RefCell::default()) };
     let definition = reader.definition(msp_id)?;
@@ -226,8 +226,10 @@ impl Reader<'_> {
     }
 
     fn definition(&self, msp_id: &MspId) -> Result<FabricMspConfig, FolderError> {
-        let all = |name, label| self.each(name, |path| blocks(path, label)).map(|it| it.concat());
-        let certificates = |name| all(name, pem::CERTIFICATE);
+        let certificates =
+            |name| self.each(name, |path| blocks(path, pem::CERTIFICATE)).map(|it| it.concat());
+        // A list that is left out would let revoked identities in.
+        let strict = Reader { dir: self.dir, warnings: None };
         let roots = certificates(entry::CA_CERTS)?;
         if roots.is_empty() {
             let path = self.dir.join(entry::CA_CERTS);
@@ -237,7 +239,9 @@ impl Reader<'_> {
             roots,
             intermediates: certificates(entry::INTERMEDIATE_CERTS)?,
             admins: certificates(entry::ADMIN_CERTS)?,
-            revocation_lists: all(entry::CRLS, pem::X509_CRL)?,
+            revocation_lists: strict
+                .each(entry::CRLS, |path| blocks(path, pem::X509_CRL))?
+                .concat(),
             tls_roots: certificates(entry::TLS_CA_CERTS)?,
             tls_intermediates: certificates(entry::TLS_INTERMEDIATE_CERTS)?,
         };

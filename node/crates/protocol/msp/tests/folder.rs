@@ -280,7 +280,6 @@ fn a_node_starts_with_a_warning_where_fabric_starts() {
     for (name, contents, warnings) in [
         ("admincerts/cert.pem", String::new(), 1),
         ("cacerts/ca.pem:Zone.Identifier", "[ZoneTransfer]\r\nZoneId=3\r\n".to_owned(), 1),
-        ("crls/cut.pem", "-----BEGIN X509 CRL-----\n".to_owned(), 1),
         ("signcerts/README", "text".to_owned(), 1),
         ("signcerts/zz.pem", another, 1),
         ("config.yaml", roles("cacerts/localhost-7054.pem"), 1),
@@ -295,6 +294,15 @@ fn a_node_starts_with_a_warning_where_fabric_starts() {
         assert_eq!(read.identity.certificate(), folder.signer.certificate(), "{name}");
         assert!(Msp::new(&read.definition).unwrap().roles_enabled(), "{name}");
         assert_eq!(folder.load().is_ok(), warnings == 0, "{name}");
+    }
+}
+
+#[test]
+fn a_node_does_not_start_without_a_revocation_list_that_it_cannot_read() {
+    for contents in ["", "-----BEGIN X509 CRL-----\n"] {
+        let folder = folder();
+        folder.put("crls/cut.pem", contents);
+        assert!(weft_msp_folder::load_for_node(folder.dir.path(), &folder.org.msp_id).is_err());
     }
 }
 
