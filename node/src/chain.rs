@@ -60,7 +60,7 @@ enum Action {
         /// A person has given up the blocks that may follow these.
         #[arg(long = "accept-loss")]
         is_loss_accepted: bool,
-        /// That person has given up those of unknown members too, and so an offered block.
+        /// That person has given up unknown members' blocks too, and so an offered block.
         #[arg(long = "give-up-offered", requires = "is_loss_accepted")]
         is_offer_given_up: bool,
     },

@@ -27,7 +27,7 @@ pub struct MspFolder {
     refused: IntGauge,
     /// The roots of the ports that follow its revocation lists.
     ports: Vec<RootSet>,
-    /// The faults that the folder had at the start.
+    /// The faults that the directory had at the start.
     passed_over: Vec<String>,
     /// The last refusal, so that it is reported once.
     reported: Option<Reported>,
@@ -59,7 +59,7 @@ impl MspFolder {
         for warning in &warnings {
             warn!(
                 reason = report(warning),
-                "passed over a fault of the MSP folder, as Fabric does"
+                "passed over a fault of the MSP directory, as Fabric does"
             );
         }
         let passed_over = warnings.iter().map(|warning| describe(warning, &dir)).collect();
@@ -187,7 +187,7 @@ fn read(dir: &Path, id: &MspId) -> Result<NodeFolder, FolderError> {
     weft_msp_folder::load_for_node(&target, id)
 }
 
-/// A fault in words that do not depend on where the folder's link leads.
+/// A fault in words that do not depend on where the directory's link leads.
 fn describe(fault: &FolderError, dir: &Path) -> String {
     let target = std::fs::canonicalize(dir).unwrap_or_else(|_| dir.to_owned());
     fault.to_string().replace(&target.display().to_string(), "")

@@ -61,7 +61,7 @@ pub struct ScratchArgs {
     /// The plan of a replay, as JSON.
     #[arg(long, value_name = "FILE")]
     replay: Option<PathBuf>,
-    /// The blocks are those of a peer on CouchDB.
+    /// The blocks are from a peer on CouchDB.
     #[arg(long)]
     couchdb: bool,
 }

@@ -154,7 +154,8 @@ impl Findings {
         }
     }
 
-    /// One of Fabric's settings files, with the node's variables. Without the file, a problem may be the lack of a value that it has.
+    /// One of Fabric's settings files, with the node's variables. Without the file, a problem may be the
+    /// lack of a value that it has.
     pub(super) fn add_settings<T: FromFabric>(
         &mut self,
         yaml: Option<&str>,

@@ -209,7 +209,7 @@ fn describe(
     }
 }
 
-/// Those of these organizations that run peers here.
+/// The named organizations that run peers here.
 fn callers<'a>(
     subject: &Subject<'a>,
     organizations: &[String],

@@ -19,7 +19,7 @@ static COMPANIES: LazyLock<RwLock<HashMap<Arc<str>, Group>>> = LazyLock::new(RwL
 /// The group of all [signers](Holder::Signer). No MSP id has a space.
 static SIGNERS: LazyLock<Group> = LazyLock::new(|| "all signers".into());
 
-/// Notes organizations of orderers, each with the member whose company it is of.
+/// Notes organizations of orderers, each with the member that runs it.
 pub fn note_companies<'a>(orderers: impl IntoIterator<Item = (&'a MspId, MspId)>) {
     let named =
         orderers.into_iter().map(|(id, member)| (id.as_str().into(), member.as_str().into()));
@@ -42,7 +42,7 @@ pub enum Holder {
     Shared(Arc<[MspId]>),
     /// An organization by its MSP id, which has proved that it is the caller.
     Organization(Arc<str>),
-    /// The organization that has signed a message. Whoever has seen the message can send it again, so
+    /// The organization that has signed a message. Anybody who has seen the message can send it again, so
     /// this share is apart from the organization's own.
     Signer(Arc<str>),
     /// Unauthenticated callers from one address or IPv6 network.

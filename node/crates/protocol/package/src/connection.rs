@@ -73,7 +73,7 @@ pub struct Connection {
 pub enum PeerRoots {
     /// Those of its own organization's contracts.
     Organization,
-    /// Those that the member with this MSP id lists in the peer's channels, and those of its own files.
+    /// The CAs that the member with this MSP id lists in the peer's channels, and the peer's own.
     Member(String),
 }
 

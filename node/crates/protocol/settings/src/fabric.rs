@@ -150,7 +150,7 @@ pub struct Values {
 }
 
 impl Values {
-    /// The values of a file, and over them those of the variables.
+    /// The values of a file, overridden by the variables.
     fn of<T: FromFabric>(file: &Document, env: &[(String, String)]) -> Result<Self, YamlError> {
         let document = weft_yaml::from_value::<Option<Mapping>>(file.value()?)?;
         let mut values = Self::default();

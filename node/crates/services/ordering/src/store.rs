@@ -89,7 +89,7 @@ pub struct Resumption {
 }
 
 impl Resumption {
-    /// The first block for which offers count afterwards, if that changes. Whoever has the next block of
+    /// The first block for which offers count afterwards, if that changes. A holder of the next block of
     /// a chain of this height must not stop the channel again.
     pub(crate) fn offers_from(self, height: BlockNumber) -> Option<BlockNumber> {
         self.is_loss_accepted.then_some(height + 1)

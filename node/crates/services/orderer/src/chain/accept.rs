@@ -53,7 +53,7 @@ impl Channel {
     }
 
     /// Peers reject any block with an envelope that lacks a payload or signature, which would halt the
-    /// channel. So that is checked whoever has forwarded it.
+    /// channel. So that is checked for trusted consenters too.
     fn read_forwarded(&self, envelope: Envelope) -> Result<ParsedEnvelope, Outcome> {
         if !self.published.status.borrow().accepts {
             return Err(unavailable("this orderer does not lead the channel"));
@@ -78,7 +78,7 @@ impl Channel {
     }
 
     /// Returns the sequence of the present config. This takes the time of the consenter's stream, not
-    /// that of the channel.
+    /// the channel's.
     async fn validate(&self, envelope: &ParsedEnvelope, owner: &Holder) -> Result<u64, Outcome> {
         let bundle = self.bundle();
         let processor = Processor::new(&bundle, now()).of_consenters();
