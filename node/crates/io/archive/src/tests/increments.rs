@@ -141,7 +141,7 @@ async fn the_fixture_with_increments_opens_whole() {
         write_with_increments(&backup(directory.as_ref(), ID, KEY)).await;
     }
     let fixture = "../../../../e2e/fixtures/unreleased/increments.tar.xz";
-    let fixture = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(fixture);
+    let fixture = std::path::absolute(fixture).unwrap();
     let top = tempfile::tempdir().unwrap();
     let mut tar = std::process::Command::new("tar");
     assert!(tar.arg("-xJf").arg(fixture).current_dir(&top).status().unwrap().success());
