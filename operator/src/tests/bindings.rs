@@ -67,6 +67,17 @@ async fn a_removed_binding_is_found_without_a_status() {
 }
 
 #[tokio::test]
+async fn a_deleted_organization_leaves_no_key_in_another_namespace() {
+    let server = with_binding().await;
+    accept(&server, "ledgers").await;
+    assert!(delivered(&server).is_some());
+    server.delete("Organization", NAMESPACE, "org1");
+    settled(&server).await;
+    assert_eq!(delivered(&server), None);
+    assert_eq!(server.object("Organization", NAMESPACE, "org1"), None);
+}
+
+#[tokio::test]
 async fn a_secret_of_somebody_else_is_neither_written_nor_deleted() {
     let server = with_binding().await;
     let theirs = server.put(&json!({"kind": "Secret", "metadata": {"name": "ledger"}}), "shop");

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::Secret;
-use kube::ResourceExt;
+use kube::{Resource, ResourceExt};
 use weft_api::{BindingSpec, Organization};
 use weft_model::Network;
 use weft_model::text::{counted, report};
@@ -52,12 +52,7 @@ pub(super) async fn deliver(
     let spec = &objects.spec;
     let sender = Sender { namespace: &spec.namespace, owner: &spec.owner };
     let courier = Courier { context, network, spec, sender };
-    let mut earlier = BTreeSet::from_iter(status_of(organization).bindings);
-    // The status lacks them after an import, and the cache lacks those in namespaces that are watched apart.
-    let cached = context.stores.secrets.state_filter(|secret| sender.has_sent(secret));
-    let place =
-        |secret: &Arc<Secret>| Some(format!("{}/{}", secret.namespace()?, secret.name_any()));
-    earlier.extend(cached.iter().filter_map(place));
+    let mut earlier = sent(context, organization, sender);
     let mut named = BTreeSet::new();
     let mut secrets = BTreeSet::new();
     let mut problems = Vec::new();
@@ -88,7 +83,7 @@ pub(super) async fn deliver(
         }
     }
     for place in &earlier - &secrets {
-        if let Err(error) = courier.withdraw(&place).await {
+        if let Err(error) = withdraw(context, sender, &place).await {
             problems.push(report(&error));
             secrets.insert(place);
         }
@@ -106,7 +101,44 @@ pub(super) async fn deliver(
     Delivered { secrets: secrets.into_iter().collect(), finding }
 }
 
-/// Writes and deletes the bindings of one organization.
+/// Whether Secrets are or may come to be in other namespaces, where no owner deletes them.
+pub(super) fn reach_elsewhere(organization: &Organization) -> bool {
+    let own = organization.namespace().unwrap_or_default();
+    let asked = organization.spec.users.iter().flat_map(|user| &user.bindings);
+    let delivered = status_of(organization).bindings;
+    let delivered = delivered.iter().filter_map(|place| Some(place.split_once('/')?.0));
+    asked.filter_map(|binding| binding.namespace.as_deref()).chain(delivered).any(|it| it != own)
+}
+
+/// Deletes all Secrets of an organization that is being deleted.
+pub(super) async fn withdraw_all(
+    context: &Context,
+    organization: &Organization,
+) -> Result<(), ApplyError> {
+    let namespace = organization.namespace().unwrap_or_default();
+    let owner = organization.owner_ref(&()).unwrap_or_default();
+    let sender = Sender { namespace: &namespace, owner: &owner };
+    for place in sent(context, organization, sender) {
+        withdraw(context, sender, &place).await?;
+    }
+    Ok(())
+}
+
+/// The Secrets that may exist. The status lacks them after an import, and the cache lacks those in
+/// namespaces that are watched apart.
+fn sent(context: &Context, organization: &Organization, sender: Sender<'_>) -> BTreeSet<String> {
+    let cached = context.stores.secrets.state_filter(|secret| sender.has_sent(secret));
+    let place =
+        |secret: &Arc<Secret>| Some(format!("{}/{}", secret.namespace()?, secret.name_any()));
+    cached.iter().filter_map(place).chain(status_of(organization).bindings).collect()
+}
+
+async fn withdraw(context: &Context, sender: Sender<'_>, place: &str) -> Result<(), ApplyError> {
+    let Some((namespace, name)) = place.split_once('/') else { return Ok(()) };
+    context.applier.delete_if(namespace, name, |secret| sender.has_sent(secret)).await
+}
+
+/// Writes the bindings of one organization.
 struct Courier<'a> {
     context: &'a Context,
     network: &'a Network,
@@ -165,10 +197,5 @@ impl Courier<'_> {
         };
         let host = [own].into_iter().chain(members).find(has_peers)?;
         Some(Group::Organization(host.clone()))
-    }
-
-    async fn withdraw(&self, place: &str) -> Result<(), ApplyError> {
-        let Some((namespace, name)) = place.split_once('/') else { return Ok(()) };
-        self.context.applier.delete_if(namespace, name, |secret| self.sender.has_sent(secret)).await
     }
 }

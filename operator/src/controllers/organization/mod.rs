@@ -53,9 +53,10 @@ pub async fn reconcile(
     if organization.meta().deletion_timestamp.is_some() {
         return delete(context, organization, &snapshot).await;
     }
-    // What has an owner is deleted with it. That is too little for the policy `Delete`, and too early
-    // for a member that has to leave other owners.
+    // What has an owner is deleted with it. That is too little for the policy `Delete` and for Secrets in
+    // other namespaces, and too early for a member that has to leave other owners.
     let wanted = organization.spec.deletion_policy == DeletionPolicy::Delete
+        || bindings::reach_elsewhere(organization)
         || has_partners(context, organization, &snapshot);
     context.applier.set_finalizer(organization.as_ref(), FINALIZER, wanted).await?;
     let report = match validate::member(context, organization, &snapshot) {
@@ -148,6 +149,7 @@ async fn delete(
             let report = Report::held(organization, report::waiting(text), SOON);
             return Ok(report::conclude(context, organization, report).await?);
         }
+        bindings::withdraw_all(context, organization).await?;
         if organization.spec.deletion_policy == DeletionPolicy::Delete {
             let namespace = organization.namespace().unwrap_or_default();
             let group = Group::Organization(organization.name_any());
