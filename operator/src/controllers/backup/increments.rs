@@ -7,6 +7,7 @@ use weft_archive::{ArchiveError, Backup, Increment, Index};
 use weft_objects::restore::position::Position;
 
 use super::contents::Contents;
+use super::error::BackupError;
 use super::packages;
 
 /// The backups that are searched for one with increments.
@@ -89,8 +90,8 @@ pub(super) async fn end(backup: &Backup) -> Result<Option<(u64, Position)>, Arch
 }
 
 /// The id of the network's backup with the latest recovery point. An earlier one gets increments while the
-/// `newest` is taken, and after one that a person has asked for.
-pub(super) async fn latest(newest: &Backup, network: &str) -> Result<String, ArchiveError> {
+/// `newest` is taken, and after one that a person has asked for. If that one cannot be read, a person chooses.
+pub(super) async fn latest(newest: &Backup, network: &str) -> Result<String, BackupError> {
     let mut ids = newest.repository.ids(network).await?;
     ids.retain(|id| *id <= newest.id);
     for id in ids.into_iter().rev().take(MOST_SEARCHED) {
@@ -102,9 +103,48 @@ pub(super) async fn latest(newest: &Backup, network: &str) -> Result<String, Arc
                     return Ok(backup.id);
                 }
             }
-            Err(error @ ArchiveError::Destination { .. }) => return Err(error),
+            Err(error @ ArchiveError::Destination { .. }) => return Err(error.into()),
+            Err(error) if backup.id != newest.id => {
+                return Err(BackupError::Refused(format!(
+                    "{error}. It may have later transactions than the newest backup, {}, so name one of \
+                     the two in restoreFrom.backup",
+                    newest.id
+                )));
+            }
             Ok(Some(_)) | Err(_) => break,
         }
     }
     Ok(newest.id.clone())
+}
+
+#[cfg(test)]
+mod tests {
+    use weft_archive::{Keys, Repository};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn unreadable_increments_that_may_be_the_latest_are_not_passed_over() {
+        let top = tempfile::tempdir().unwrap();
+        let backup = |time: &str, key: &str| Backup {
+            repository: Repository::folder(top.path(), "all").unwrap(),
+            keys: Keys::parse(&key.repeat(32)).unwrap().into(),
+            id: format!("basic_20270101T{time}Z_9f2c"),
+        };
+        let earlier = backup("030000", "1");
+        let newest = backup("040000", "1");
+        for taken in [&earlier, &newest] {
+            taken.finish(&Index { contents: (), copies: Default::default() }).await.unwrap();
+        }
+        let position = Position { recovery_point: began(&newest.id) + 9, ..Position::default() };
+        let contents = Step { position, contents: None };
+        earlier.add(1, &Increment { contents, additions: Vec::new() }).await.unwrap();
+        assert_eq!(latest(&newest, "basic").await.unwrap(), earlier.id);
+
+        let refusal = latest(&backup("040000", "2"), "basic").await.unwrap_err().to_string();
+        assert!(
+            refusal.contains(&earlier.id) && refusal.contains("restoreFrom.backup"),
+            "{refusal}"
+        );
+    }
 }

@@ -6,10 +6,11 @@
 //! A node that fails holds back the recovery point, but not what the others have.
 
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
 
-use futures::{Stream, StreamExt as _, TryStreamExt as _, stream};
+use futures::{Stream, StreamExt as _, TryStreamExt as _, future, stream};
 use prost::Message as _;
 use tokio::time::{Instant, sleep};
 use weft_api::LedgerNetwork;
@@ -17,7 +18,7 @@ use weft_archive::{Addition, Backup, Increment, Index, Place};
 use weft_client::ClientError;
 use weft_converge::observe::observe;
 use weft_converge::{Access, NodeRef, copies};
-use weft_crypto::sha256;
+use weft_crypto::{Digest, sha256};
 use weft_model::{Network, NodeKind};
 use weft_objects::names::Group;
 use weft_objects::restore::position::Position;
@@ -119,9 +120,7 @@ impl Round<'_> {
         }
         writing.private_writes().await?;
         writing.registries().await?;
-        if contents.is_some() {
-            writing.packages().await?;
-        }
+        writing.packages().await?;
         let Writing { mut position, additions, lack, .. } = writing;
         let checked = lack.is_none().then_some(began);
         if position == from {
@@ -249,15 +248,14 @@ impl Writing<'_> {
         Ok(true)
     }
 
-    /// Adds those of each organization's foremost peer.
+    /// Adds those of every peer, since one may lack what another has.
     async fn private_writes(&mut self) -> Result<(), BackupError> {
         for organization in &self.round.network.organizations {
             let copy = Group::Organization(organization.name.clone()).service();
             let nodes: Vec<_> =
                 peers_of(self.holders, &copy).into_iter().map(Holder::for_copies).collect();
-            for (channel, (node, height)) in copies::highest(self.seen, &nodes) {
-                let added = self.private_of(&copy, &channel, &node, height).await;
-                self.pass(added)?;
+            for channel in copies::highest(self.seen, &nodes).keys() {
+                self.private_of(&copy, channel, &nodes).await?;
             }
         }
         Ok(())
@@ -267,22 +265,47 @@ impl Writing<'_> {
         &mut self,
         copy: &str,
         channel: &ChannelId,
-        node: &NodeRef,
-        height: u64,
+        nodes: &[NodeRef],
     ) -> Result<(), BackupError> {
-        let known = self.position.private.get(copy).and_then(|own| own.get(channel.as_str()));
-        let first = known.copied().unwrap_or(0);
-        if height <= first {
-            return Ok(());
+        let mut added = BTreeSet::new();
+        let mut read = BTreeMap::new();
+        for node in nodes {
+            let first = self.position.first_unread(copy, &node.name, channel.as_str());
+            let own = copies::highest(self.seen, std::slice::from_ref(node));
+            let end = own.get(channel).map_or(first, |(_, height)| first.max(*height));
+            let new = self.add_private(copy, channel, node, first..end, &added).await;
+            let new = self.pass(new)?;
+            read.insert(node.name.as_str(), if new.is_some() { end } else { first });
+            added.extend(new.into_iter().flatten());
         }
-        let mut writes = copies::private(self.access, node, channel, first..height);
+        self.position.note_private(copy, channel.as_str(), &read);
+        Ok(())
+    }
+
+    /// Adds a peer's records whose hashes are not among the `known`, and returns their hashes.
+    async fn add_private(
+        &mut self,
+        copy: &str,
+        channel: &ChannelId,
+        node: &NodeRef,
+        blocks: Range<u64>,
+        known: &BTreeSet<Digest>,
+    ) -> Result<Vec<Digest>, BackupError> {
+        let mut new = Vec::new();
+        if blocks.is_empty() {
+            return Ok(new);
+        }
+        let mut writes = copies::private(self.access, node, channel, blocks).try_filter(|record| {
+            let hash = sha256(&record.encode_to_vec());
+            let is_new = !known.contains(&hash);
+            new.extend(is_new.then_some(hash));
+            future::ready(is_new)
+        });
         if let Some(record) = writes.try_next().await? {
             let all = stream::iter([Ok(record)]).chain(writes);
             self.add(copy.to_owned(), Place::End, ended(all)).await?;
         }
-        let own = self.position.private.entry(copy.to_owned()).or_default();
-        own.insert(channel.to_string(), height);
-        Ok(())
+        Ok(new)
     }
 
     /// Adds a whole copy of each CA server whose registry has changed.
@@ -308,7 +331,7 @@ impl Writing<'_> {
         Ok(())
     }
 
-    /// Adds the packages that only peers have. One that none gives is left to the next backup.
+    /// Adds the packages that only peers have. One that none gives holds back the recovery point.
     async fn packages(&mut self) -> Result<(), BackupError> {
         let Round { context, snapshot, network, backup, .. } = self.round;
         for organization in &network.organizations {
@@ -323,11 +346,13 @@ impl Writing<'_> {
             let known = self.position.packages.get(&copy);
             wanted.retain(|id, peers| !peers.is_empty() && known.is_none_or(|it| !it.contains(id)));
             if wanted.is_empty() {
+                self.note(lacks);
                 continue;
             }
             let writer = backup.writer(&Index { contents: (), copies: BTreeMap::new() });
             let written = packages::write(self.access, &organization.name, &wanted, writer, lacks);
             let written = written.await;
+            self.note(lacks);
             let Some(segments) = self.pass(written)? else { continue };
             let ids = segments.iter().filter_map(|segment| segment.store.clone());
             self.position.packages.entry(copy.clone()).or_default().extend(ids);
@@ -345,6 +370,12 @@ impl Writing<'_> {
         let segments = self.round.backup.write(records.err_into::<BackupError>()).await?;
         self.additions.push(Addition { copy, place, segments });
         Ok(())
+    }
+
+    fn note(&mut self, lacks: &[String]) {
+        if let Some(first) = lacks.first() {
+            self.lack.get_or_insert_with(|| BackupError::Waiting(first.clone()));
+        }
     }
 
     /// Notes the failure of a node, and returns any other.

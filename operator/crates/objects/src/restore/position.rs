@@ -19,6 +19,8 @@ pub struct Position {
     pub tips: BTreeMap<String, String>,
     /// The blocks whose private writes each organization's copy has.
     pub private: BTreeMap<String, Heights>,
+    /// The same for each peer that has given those of fewer blocks. It may have writes that the others lack.
+    pub behind: BTreeMap<String, Heights>,
     /// The ids in each copy of packages.
     pub packages: BTreeMap<String, BTreeSet<String>>,
     /// The hash of each CA server's copy.
@@ -49,6 +51,27 @@ impl Position {
         }
         self.origins.extend(now.clone());
         Ok(())
+    }
+
+    /// The first block whose private writes a peer of `copy` has not given.
+    pub fn first_unread(&self, copy: &str, peer: &str, channel: &str) -> u64 {
+        let height = |all: &BTreeMap<String, Heights>, name| all.get(name)?.get(channel).copied();
+        height(&self.behind, peer).or(height(&self.private, copy)).unwrap_or(0)
+    }
+
+    /// Notes up to which height each peer of `copy` has given the private writes of a channel.
+    pub fn note_private(&mut self, copy: &str, channel: &str, read: &BTreeMap<&str, u64>) {
+        let own = self.private.entry(copy.to_owned()).or_default();
+        let most = own.entry(channel.to_owned()).or_default();
+        *most = read.values().copied().fold(*most, u64::max);
+        for (peer, height) in read {
+            let behind = self.behind.entry((*peer).to_owned()).or_default();
+            match height < most {
+                true => behind.insert(channel.to_owned(), *height),
+                false => behind.remove(channel),
+            };
+        }
+        self.behind.retain(|_, heights| !heights.is_empty());
     }
 
     /// The heights that the peers of a copy have to reach before they serve, on those of their channels
@@ -83,6 +106,20 @@ mod tests {
         assert_eq!(descend(&[("supply", "1"), ("org1-ca", "1")]), Ok(()));
         assert_eq!(descend(&[("supply", "1"), ("org2-ca", "2")]), Err("org2-ca".to_owned()));
         assert_eq!(descend(&[("other-ca", "1")]), Err("network".to_owned()));
+    }
+
+    #[test]
+    fn a_peer_that_was_away_gives_the_private_writes_of_the_blocks_since() {
+        let mut position = Position::default();
+        let mut note = |first, second| {
+            position.note_private("org1", "supply", &[("a", first), ("b", second)].into());
+            ["a", "b", "new"].map(|peer| position.first_unread("org1", peer, "supply"))
+        };
+        assert_eq!(note(5, 5), [5, 5, 5]);
+        assert_eq!(note(9, 5), [9, 5, 9]);
+        assert_eq!(note(9, 12), [9, 12, 12]);
+        assert_eq!(note(12, 12), [12, 12, 12]);
+        assert!(position.behind.is_empty());
     }
 
     #[test]
