@@ -127,8 +127,8 @@ fn tag(value: &Value<'_>) -> u8 {
 /// [`MAX_KEY_BYTES`]. Below that length, the bytes of some values never begin with those of as many
 /// others.
 ///
-/// A query's bound also ends after a number that no stored one equals: that number decides the
-/// comparison, but shares its bytes with its neighbor.
+/// A query's bound also ends after a large integer: that number may decide the comparison, but shares
+/// its bytes with its neighbors.
 pub(crate) fn key_of<'v>(values: impl IntoIterator<Item = &'v Value<'v>>) -> Vec<u8> {
     let mut key = Key(Vec::with_capacity(64));
     // What does not fit is left out.
@@ -156,7 +156,7 @@ impl Key {
                 let ascending = if number.float() < 0.0 { !bits } else { bits | 1 << 63 };
                 self.add(&[NUMBER])?;
                 self.add(&ascending.to_be_bytes())?;
-                if number.is_storable() { Ok(()) } else { Err(Full) }
+                if number.is_exact_bound() { Ok(()) } else { Err(Full) }
             }
             Value::String(text) => self.add_text(text),
             Value::Array(items) => {

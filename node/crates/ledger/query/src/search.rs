@@ -212,7 +212,10 @@ impl<V> Search<V> {
     fn matches(&mut self, row: &Row<V>, meter: &Meter<'_>) -> Result<bool, QueryError> {
         self.examined += 1;
         meter.spend(row.value.len() / 64)?;
-        let document = document::read(&row.key, &row.value, &|name| self.wanted.has(name));
+        let mut document = document::read(&row.key, &row.value, &|name| self.wanted.has(name));
+        if self.dialect == Dialect::Weft {
+            document.keep_digits();
+        }
         self.query.selector.matches(&document, meter)
     }
 

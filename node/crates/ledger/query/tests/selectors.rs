@@ -37,10 +37,16 @@ fn a_missing_field_fails_negations() {
 }
 
 #[test]
+fn a_large_integer_is_found_by_its_own_digits() {
+    let values = ["9007199254740992", "9007199254740993", "[9007199254740993]"];
+    check(&values, "9007199254740993", "1");
+    check(&values, "9007199254740992", "0");
+    check(&values, r#"{"$elemMatch":{"$gt":9007199254740992}}"#, "2");
+}
+
+#[test]
 fn stored_numbers_pass_through_a_float_and_those_of_a_query_do_not() {
     check(&["4.0", "4.5"], r#"{"$mod":[2,0]}"#, "0");
-    check(&["9007199254740993"], "9007199254740992", "0");
-    check(&["9007199254740993"], "9007199254740993", "");
     check(&["[1.0]"], r#"{"$all":[1]}"#, "0");
     check(&["[1.0]"], r#"{"$all":[1.0]}"#, "");
 }

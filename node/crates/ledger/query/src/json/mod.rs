@@ -56,6 +56,16 @@ impl<'a> Value<'a> {
         }
     }
 
+    /// Lets its large integers compare by all their digits.
+    pub(crate) fn keep_digits(&mut self) {
+        match self {
+            Self::Number(number) => number.keep_digits(),
+            Self::Array(items) => items.iter_mut().for_each(Self::keep_digits),
+            Self::Object(fields) => fields.iter_mut().for_each(|(_, value)| value.keep_digits()),
+            Self::Null | Self::Bool(_) | Self::String(_) => {}
+        }
+    }
+
     pub(crate) fn text(text: impl Into<Cow<'a, str>>) -> Self {
         Self::String(text.into())
     }

@@ -61,10 +61,15 @@ impl<'a> Number<'a> {
         exact(self).cmp(&exact(other))
     }
 
-    /// Whether a stored number can equal it. A query's large integer may lie between two of them.
-    pub(crate) fn is_storable(&self) -> bool {
-        let stored = Number { literal: Cow::Borrowed(""), float: self.float, is_stored: true };
-        self.is_stored || self.compare(&stored).is_eq()
+    /// Whether it can bound a range of an index together with further values. A query's large integer
+    /// shares its float with its neighbors.
+    pub(crate) fn is_exact_bound(&self) -> bool {
+        self.is_stored || self.float.abs() < EXACT_BELOW
+    }
+
+    /// Keeps all digits of a large integer, which CouchDB would get rounded.
+    pub(crate) fn keep_digits(&mut self) {
+        self.is_stored &= self.float.abs() < EXACT_BELOW || self.literal.parse::<i128>().is_err();
     }
 
     /// The text that comes back from CouchDB.
