@@ -3,13 +3,11 @@
 use std::collections::BTreeMap;
 
 use serde::Serialize;
-use weft_config::Bundle;
-use weft_converge::proposals::{Open, OpenDefinition, Subject};
-use weft_model::membership::fingerprint;
-use weft_model::text::{counted, escaped, report};
+use weft_converge::proposals::{Open, Subject};
+use weft_converge::review::{Effects, Review};
+use weft_model::text::{counted, escaped};
 use weft_plan::changes::{self, Purposes};
 use weft_plan::consortium::change::Change;
-use weft_plan::consortium::{risks, tolerance, unusual};
 use weft_protos::common::ConfigUpdate;
 use weft_protos::ext::decode;
 
@@ -47,49 +45,33 @@ impl Description {
         let bundle = &view.bundle;
         let update: ConfigUpdate = decode("config update", change.update().clone())?;
         let words = changes::describe(bundle.channel_id(), &update, Some(bundle.config()));
-        Ok(Description::in_words(view, change, &words).await)
+        let effects = view.reviewing(|reviewer| reviewer.effects_of(change)).await;
+        Ok(Description::new(view, Some(change), &words, effects))
     }
 
     /// The description of an open proposal.
     pub(super) async fn of_open(view: &ChannelView, open: &Open) -> Description {
-        match &open.subject {
-            Subject::Config(proposal) => {
-                Description::in_words(view, &proposal.change, &open.status.changes).await
-            }
-            Subject::Definition(definition) => Description {
-                changes: as_text(&open.status.changes),
-                warnings: [lagging_peers(view, open, definition), outage(view, open, definition)]
-                    .into_iter()
-                    .flatten()
-                    .collect(),
-                ..Description::default()
-            },
-        }
+        let Review { status, effects, .. } = view.reviewing(|reviewer| reviewer.review(open)).await;
+        let change = match &open.subject {
+            Subject::Config(proposal) => Some(&proposal.change),
+            Subject::Definition(_) => None,
+        };
+        Description::new(view, change, &status.changes, effects)
     }
 
-    async fn in_words(view: &ChannelView, change: &Change, words: &[String]) -> Description {
-        let bundle = &view.bundle;
-        let mut warnings = Vec::new();
-        let definitions = view.definitions().await.unwrap_or_else(|error| {
-            warnings.push(format!("its risks for contracts are unknown: {}", report(&*error)));
-            Vec::new()
-        });
-        warnings.extend(risks::of_change(bundle, change.after(), &definitions));
-        let items = unusual::unaccepted(bundle, change, &[]).into_iter();
-        warnings.extend(items.map(|item| format!("unusual item {}: {}", item.id, item.text)));
-        // The risks say so if the config after it is invalid.
-        let after = bundle.following(change.after().clone());
-        let before = fingerprints(bundle);
-        let tolerance =
-            after.as_ref().ok().map(|after| escaped(&tolerance::seated(after).sentence));
-        let mut msp_fingerprints = after.map(|after| fingerprints(&after)).unwrap_or_default();
-        msp_fingerprints.retain(|msp_id, after| before.get(msp_id) != Some(&*after));
+    fn new(
+        view: &ChannelView,
+        change: Option<&Change>,
+        words: &[String],
+        Effects { msp_fingerprints, tolerance, warnings }: Effects,
+    ) -> Description {
+        let purposes = change.map(|change| changes::purposes(&view.bundle, change.after()));
         Description {
             changes: as_text(words),
-            details: count_details(&changes::purposes(bundle, change.after()), words),
+            details: purposes.map_or(0, |purposes| count_details(&purposes, words)),
             msp_fingerprints,
             tolerance,
-            warnings: as_text(&warnings),
+            warnings,
             ..Description::default()
         }
     }
@@ -143,41 +125,4 @@ pub(super) fn warn(warnings: &[String]) {
 /// Lines of other members, such that each stays one line of text.
 pub(super) fn as_text(lines: &[String]) -> Vec<String> {
     lines.iter().map(|line| escaped(line)).collect()
-}
-
-fn fingerprints(bundle: &Bundle) -> BTreeMap<String, String> {
-    let organizations = bundle.organizations().into_iter();
-    organizations.map(|org| (org.msp_id.to_string(), fingerprint(&org.msp))).collect()
-}
-
-/// An approval by id names no package for another version.
-fn lagging_peers(view: &ChannelView, open: &Open, definition: &OpenDefinition) -> Option<String> {
-    let proposed = &definition.proposed.definition;
-    let keeps_version = definition
-        .committed
-        .as_ref()
-        .is_some_and(|committed| committed.version == proposed.version);
-    if keeps_version || view.channel.is_among(&open.status.proposers) {
-        return None;
-    }
-    let mut own = view.channel.chaincodes.iter();
-    let own = own.find(|own| *own.spec.name.as_ref().unwrap_or(&own.name) == proposed.name);
-    let remedy = match own {
-        Some(own) => format!("edit Chaincode {} to that definition, with its program", own.name),
-        None => "add a Chaincode with that definition and its program".to_owned(),
-    };
-    Some(escaped(&format!(
-        "an approval runs no code: your peers do not endorse version {} of {} until you {remedy}",
-        proposed.version, proposed.name
-    )))
-}
-
-/// An approval by id may commit a definition that too few members can endorse.
-fn outage(view: &ChannelView, open: &Open, definition: &OpenDefinition) -> Option<String> {
-    let proposed = &definition.proposed.definition;
-    let mut approving = open.status.signed.clone();
-    approving.extend(definition.approvals.keys().filter(|it| view.channel.is_own(it)).cloned());
-    let keeps_version = definition.committed.as_ref()?.version == proposed.version;
-    let with_code = if keeps_version { &approving } else { &open.status.proposers };
-    risks::of_definition(&view.bundle, proposed, &approving, with_code)
 }

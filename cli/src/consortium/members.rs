@@ -6,6 +6,7 @@ use serde::Serialize;
 use serde_json::json;
 use weft_api::DecisionSpec;
 use weft_config::Bundle;
+use weft_converge::proposals::Committed;
 use weft_model::channel_config::{seats, shared};
 use weft_model::membership::{
     AnswerFile, ConsensusOptions, Contract, FileKind, InvitationFile, Terms, fingerprint,
@@ -26,7 +27,7 @@ use super::description::{Description, as_text, warn};
 use super::files;
 use super::join;
 use super::site::{OwnChannel, Site};
-use super::view::{ChannelView, Committed};
+use super::view::ChannelView;
 use crate::answer::{CommandError, Output, put, save};
 use crate::table::Table;
 

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use prost::Message as _;
 use weft_api::{ProposalStatus, StandingConsent};
 use weft_config::{Bundle, Endpoint, edit, genesis, update};
+use weft_converge::proposals::Committed;
 use weft_local::directory::layout::Layout;
 use weft_local::directory::state::State as Record;
 use weft_local::read_manifest;
@@ -32,7 +33,6 @@ use super::manifest::{Composed, Wishes, compose};
 use super::members::{Listing, leaver, member, terms};
 use super::proposals::{from_file, summary, to_file};
 use super::site::{OwnChannel, Present};
-use super::view::Committed;
 use crate::answer::{CommandError, Output};
 use crate::args::{Cli, Command, Name};
 

@@ -2,18 +2,16 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures::future::join_all;
-use prost::Message as _;
 use weft_client::{ClientError, Peer, lifecycle};
 use weft_config::{Bundle, block};
-use weft_converge::proposals::{self, Listed};
+use weft_converge::proposals::{self, Committed, Listed};
+use weft_converge::review::Reviewer;
 use weft_local::channels::overview::{REFUSED, REFUSED_REMEDY};
 use weft_model::Place;
 use weft_model::text::report;
 use weft_msp::SigningIdentity;
-use weft_protos::lifecycle::{QueryChaincodeDefinitionResult, QueryChaincodeDefinitionsResult};
-use weft_protos::names::LIFECYCLE;
+use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
 use weft_types::ChannelId;
 
 use super::site::{OwnChannel, OwnNode, Service, Site, program};
@@ -21,9 +19,6 @@ use crate::answer::{CommandError, patiently};
 
 /// How long a node may take for an answer.
 const CALL_LIMIT: Duration = Duration::from_secs(10);
-
-/// A committed definition, with the chaincode's name.
-pub(super) type Committed = (String, QueryChaincodeDefinitionResult);
 
 pub(super) struct ChannelView {
     pub(super) channel: OwnChannel,
@@ -126,17 +121,24 @@ impl ChannelView {
 
     /// All committed definitions.
     pub(super) async fn definitions(&self) -> Result<Vec<Committed>, CommandError> {
-        let channel = Some(&self.channel.id);
-        let asked =
-            self.peer()?.call(channel, LIFECYCLE, "QueryChaincodeDefinitions", Bytes::new());
-        let answer = ask(&self.node, "the chaincodes' definitions", asked).await?;
-        let listed = QueryChaincodeDefinitionsResult::decode(answer)?.chaincode_definitions;
-        // The list lacks the approvals, which show the members that endorse.
-        let mut all = Vec::new();
-        for name in listed.into_iter().map(|listed| listed.name) {
-            all.extend(self.definition(&name).await?.map(|definition| (name, definition)));
-        }
-        Ok(all)
+        let asked = proposals::committed(self.peer()?, &self.channel.id);
+        ask(&self.node, "the chaincodes' definitions", asked).await
+    }
+
+    /// Lets this company read proposals.
+    pub(super) async fn reviewing<T>(&self, read: impl FnOnce(Reviewer<'_>) -> T) -> T {
+        let definitions = self.definitions().await.map_err(|error| report(&*error));
+        let object_of = |contract: &str| {
+            let mut own = self.channel.chaincodes.iter();
+            let own = own.find(|own| own.spec.name.as_ref().unwrap_or(&own.name) == contract);
+            own.map(|own| own.name.clone())
+        };
+        read(Reviewer {
+            bundle: &self.bundle,
+            definitions: definitions.as_deref().map_err(String::as_str),
+            is_own: &|msp_id| self.channel.is_own(msp_id),
+            object_of: &object_of,
+        })
     }
 
     fn peer(&self) -> Result<&Peer, CommandError> {

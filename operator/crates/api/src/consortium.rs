@@ -205,10 +205,16 @@ impl ProposalStatus {
 
     /// The companies that it waits for, such as `2 of A, B, C`. `list` writes their names.
     pub fn waits_for(&self, list: impl FnOnce(&[String]) -> String) -> String {
-        let (names, needed) = match self.awaited_companies.is_empty() {
-            true => (list(&self.awaited), self.needed),
-            false => (list(&self.awaited_companies), self.needed_companies),
-        };
+        let (companies, needed) = self.awaited_companies();
+        let names = list(companies);
         needed.map(|count| format!("{count} of {names}")).unwrap_or(names)
+    }
+
+    /// Those companies, and how many of them can be enough unless it takes all.
+    pub fn awaited_companies(&self) -> (&[String], Option<u32>) {
+        match self.awaited_companies.is_empty() {
+            true => (&self.awaited, self.needed),
+            false => (&self.awaited_companies, self.needed_companies),
+        }
     }
 }

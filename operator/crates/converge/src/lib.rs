@@ -52,6 +52,7 @@ pub mod quorum;
 pub mod reports;
 mod restarts;
 pub mod restore;
+pub mod review;
 pub mod revoked;
 pub mod rollover;
 mod testimonies;

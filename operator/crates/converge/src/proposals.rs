@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use bytes::Bytes;
+use prost::Message as _;
 use weft_api::ProposalStatus;
 use weft_client::lifecycle::{self, Definition};
 use weft_client::{Board, ClientError, Peer};
@@ -13,7 +15,8 @@ use weft_plan::consortium::words;
 use weft_plan::endorsers::{LIFECYCLE_POLICY, policy_at};
 use weft_plan::signers;
 use weft_protos::board::{Request, SignedStatement};
-use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
+use weft_protos::lifecycle::{QueryChaincodeDefinitionResult, QueryChaincodeDefinitionsResult};
+use weft_protos::names::LIFECYCLE;
 use weft_rpc::clock::now;
 use weft_types::ChannelId;
 use weft_types::Timestamp;
@@ -80,6 +83,26 @@ pub struct OpenDefinition {
     pub committed: Option<QueryChaincodeDefinitionResult>,
     /// Whether each member has approved it on the ledger.
     pub approvals: BTreeMap<String, bool>,
+}
+
+/// A contract's name, and its committed definition.
+pub type Committed = (String, QueryChaincodeDefinitionResult);
+
+/// The committed definitions of a channel, with their approvals.
+///
+/// # Errors
+/// [`ClientError`] when the peer does not answer.
+pub async fn committed(peer: &Peer, channel: &ChannelId) -> Result<Vec<Committed>, ClientError> {
+    let asked = peer.call(Some(channel), LIFECYCLE, "QueryChaincodeDefinitions", Bytes::new());
+    let listed = QueryChaincodeDefinitionsResult::decode(asked.await?).map_err(|error| {
+        ClientError::Answer { node: peer.address().to_owned(), what: error.to_string() }
+    })?;
+    // The list lacks the approvals, which show the members that endorse.
+    let mut all = Vec::new();
+    for name in listed.chaincode_definitions.into_iter().map(|listed| listed.name) {
+        all.extend(lifecycle::committed(peer, channel, &name).await?.map(|found| (name, found)));
+    }
+    Ok(all)
 }
 
 /// The open proposals at a board. Definitions need a `peer`, and are left out without one.
