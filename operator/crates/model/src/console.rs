@@ -60,6 +60,9 @@ pub struct Settings {
     /// A directory of signed config updates that are not submitted yet, one in each file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pending_updates: Option<PathBuf>,
+    /// The organization's record of issued certificates.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub issued: Option<PathBuf>,
     /// Login by OpenID Connect.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub oidc: Option<Oidc>,

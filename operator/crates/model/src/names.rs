@@ -328,6 +328,8 @@ pub mod path {
     pub const PROFILE: &str = "/etc/weft/profile";
     /// The pending config updates that a console shows.
     pub const UPDATES: &str = "/etc/weft/updates";
+    /// The record of issued certificates, in a console's pod.
+    pub const ISSUED: &str = "/etc/weft/issued";
     /// The certificate with which a console gives and takes its records.
     pub const BACKUP_TLS: &str = "/etc/weft/backup";
     /// The volume of a node's archive.

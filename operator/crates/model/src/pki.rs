@@ -230,7 +230,7 @@ impl Leaf {
 
 /// The attributes that a certificate states. fabric-ca adds some about the enrollment, `hf.*`, to every
 /// certificate; they count only if the manifest names them.
-fn stated_attributes(
+pub fn stated_attributes(
     certificate: &Certificate,
     is_named: impl Fn(&str) -> bool,
 ) -> BTreeMap<String, String> {

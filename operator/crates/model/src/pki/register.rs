@@ -296,6 +296,11 @@ impl Register {
         })
     }
 
+    /// All certificates, in the order in which they became known.
+    pub fn entries(&self) -> &[Entry] {
+        &self.certificates
+    }
+
     fn of(&self, user: &str) -> impl DoubleEndedIterator<Item = &Entry> {
         self.certificates.iter().filter(move |entry| entry.user.as_deref() == Some(user))
     }
@@ -339,6 +344,27 @@ impl Entry {
         (self.kind != Kind::Unknown).then_some(&self.role)
     }
 
+    /// The common name in its subject.
+    pub fn name(&self) -> &str {
+        let mut parts = self.subject.split(", ");
+        parts.find_map(|part| part.strip_prefix("CN=")).unwrap_or(&self.subject)
+    }
+
+    /// The attributes that it states.
+    pub fn attributes(&self) -> &BTreeMap<String, String> {
+        &self.attributes
+    }
+
+    /// Why it is revoked, if it is.
+    pub fn revoked(&self) -> Option<Cause> {
+        self.revoked
+    }
+
+    /// Whether its CA is in the MSP.
+    pub fn is_trusted(&self) -> bool {
+        !self.untrusted
+    }
+
     fn grant(&mut self, spec: &UserSpec) {
         Role::from(spec.role).unit().clone_into(&mut self.role);
         self.attributes = if self.signs() { spec.attributes.clone() } else { BTreeMap::new() };
@@ -348,7 +374,8 @@ impl Entry {
         self.role.split(',').any(|unit| unit == Role::Admin.unit())
     }
 
-    fn signs(&self) -> bool {
+    /// Whether it may be one that signs.
+    pub fn signs(&self) -> bool {
         matches!(self.kind, Kind::Signing | Kind::Unknown)
     }
 

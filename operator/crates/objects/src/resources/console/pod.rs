@@ -72,7 +72,7 @@ pub(super) fn spec(
         command: Some(vec!["weft".to_owned()]),
         args: Some(args),
         ports: Some(ports.map(|(name, port)| container_port(name, port)).into()),
-        env: Some(environment(peers)),
+        env: Some(environment(group, peers)),
         resources: Some(spec.resources.clone().unwrap_or_else(|| limited_to("512Mi"))),
         security_context: Some(security::container()),
         lifecycle: may_have_others
@@ -113,6 +113,7 @@ fn volumes(spec: &ConsoleSpec, group: &Group) -> (Vec<Volume>, Vec<VolumeMount>)
         ("profile", path::PROFILE, config_map(group.console_profile())),
         ("updates", path::UPDATES, config_map(group.console_updates())),
         ("identity", path::IDENTITY, secrets::identities(spec, group)),
+        ("issued", path::ISSUED, secrets::issued(group)),
         ("secrets", path::SECRETS, secrets::volume(spec)),
         ("backup", path::BACKUP_TLS, Volume { secret: Some(backup_tls), ..Volume::default() }),
         (DATA, path::DATA, data),
@@ -120,14 +121,15 @@ fn volumes(spec: &ConsoleSpec, group: &Group) -> (Vec<Volume>, Vec<VolumeMount>)
     volumes.into_iter().map(mounted).unzip()
 }
 
-/// The further ports are variables: an earlier release ignores these, and would refuse them in its file.
-fn environment(peers: &NodeSpec) -> Vec<EnvVar> {
+/// The newer settings are variables: an earlier release ignores these, and would refuse them in its file.
+fn environment(group: &Group, peers: &NodeSpec) -> Vec<EnvVar> {
     let always = [
         // For SQLite's sorts and the console's scratch files. The root file system is read-only.
         ("TMPDIR", path::DATA.to_owned()),
         ("WEFT_CONSOLE_METRICS_LISTEN", format!("0.0.0.0:{}", port::CONSOLE_METRICS)),
         ("WEFT_CONSOLE_BACKUP_LISTEN", format!("0.0.0.0:{}", port::BACKUP)),
         ("WEFT_CONSOLE_BACKUP_TLS", path::BACKUP_TLS.to_owned()),
+        ("WEFT_CONSOLE_ISSUED", secrets::issued_file(group)),
     ];
     // An organization that turns the tables off at its peers wants none in its console either.
     let table_limit = peers.config.get(key_tables::PATH);

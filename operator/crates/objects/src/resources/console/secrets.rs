@@ -8,6 +8,7 @@ use k8s_openapi::api::core::v1::{
 };
 use weft_api::{ConsoleDatabase, ConsoleOidc, ConsoleSpec, ConsoleToken, SecretRef};
 use weft_model::console::{Identity, KeyPair};
+use weft_model::pki::Register;
 
 use crate::credentials::{Outline, SecretError};
 use crate::names::{Group, key, path};
@@ -116,6 +117,17 @@ pub(super) fn volume(spec: &ConsoleSpec) -> Volume {
 pub(super) fn identities(spec: &ConsoleSpec, group: &Group) -> Volume {
     let users: BTreeSet<&str> = spec.signers().chain([spec.reader()]).collect();
     projected(users.into_iter().map(|user| projection(&group.user(user), IDENTITY_KEYS)))
+}
+
+/// The volume with the record of issued certificates. An organization may have none yet.
+pub(super) fn issued(group: &Group) -> Volume {
+    let record = projection(&group.issued(), [Register::FILE]);
+    projected([SecretProjection { optional: Some(true), ..record }].into_iter())
+}
+
+/// The path of that record.
+pub(super) fn issued_file(group: &Group) -> String {
+    format!("{}/{}/{}", path::ISSUED, group.issued(), Register::FILE)
 }
 
 fn projection<'a>(name: &str, keys: impl IntoIterator<Item = &'a str>) -> SecretProjection {
