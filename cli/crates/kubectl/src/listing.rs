@@ -112,7 +112,7 @@ fn table(network: &str, listed: &[ListedBackup]) -> String {
         let cells = [
             backup.id.clone(),
             backup.recovery_point.clone().unwrap_or_default(),
-            backup.increments.to_string(),
+            backup.problem.as_ref().map_or(backup.increments.to_string(), |_| "?".to_owned()),
             backup.ledgers.join(","),
             backup.problem.clone().unwrap_or_else(|| Vec::from_iter(heights).join(", ")),
         ];
