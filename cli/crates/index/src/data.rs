@@ -4,12 +4,14 @@ use std::fmt;
 use std::str::FromStr;
 
 use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
+use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use weft_crypto::Timestamp;
+
+use crate::text;
 
 /// The largest value that is recognized as JSON, bytes: the test builds the value in memory.
 const MAX_JSON_BYTES: usize = 1024 * 1024;
@@ -67,6 +69,16 @@ impl Data {
         }
     }
 
+    /// The bytes.
+    pub fn bytes(&self) -> Vec<u8> {
+        match (&self.text, &self.base64) {
+            (Some(text), _) => text.clone().into_bytes(),
+            (None, encoded) => {
+                encoded.iter().flat_map(|it| STANDARD.decode(it)).flatten().collect()
+            }
+        }
+    }
+
     pub(crate) fn from_json(text: String) -> Self {
         Self { json: RawValue::from_string(text.clone()).ok(), ..Self::from_text(text) }
     }
@@ -102,6 +114,9 @@ pub struct Key {
     pub collection: Option<String>,
     /// The key; in a collection, its hash.
     pub key: String,
+    /// A short name for a key that may be too long for a URL.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub key_id: Option<String>,
     /// The private key itself, if it is indexed and you may read it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub private_key: Option<String>,
@@ -117,6 +132,7 @@ impl Key {
             chaincode: chaincode.to_owned(),
             collection: collection.map(str::to_owned),
             key: key.to_owned(),
+            key_id: text::overflow(key).map(|_| URL_SAFE_NO_PAD.encode(text::bounded(key))),
             private_key: None,
             parts: parts_of(key),
         }

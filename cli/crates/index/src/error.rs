@@ -29,6 +29,17 @@ pub enum IndexError {
         /// The value.
         what: &'static str,
     },
+    /// A list that has no pages is too large for one answer.
+    #[error("failed to read a list from the index: it has more than 4 MiB")]
+    TooLarge,
+    /// A person has more certificates than a list can follow.
+    #[error(
+        "over {limit} certificates have this name: name the organization, or the id of one identity"
+    )]
+    TooManyCertificates {
+        /// The most that it can.
+        limit: usize,
+    },
     /// A cursor is not from the same list.
     #[error("the cursor is not from this list; start again without it")]
     Cursor,

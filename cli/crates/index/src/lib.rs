@@ -14,6 +14,7 @@
 //! accept, so that no transaction can stop the index.
 
 pub mod backup;
+mod blame;
 mod chain;
 mod data;
 mod error;

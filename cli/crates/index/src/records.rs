@@ -22,8 +22,15 @@ pub const NOT_DONE: &str = "NOT_DONE";
 /// The outcome of a change of webhooks.
 pub const DONE: &str = "DONE";
 
+/// Stands in a filter for both validation codes of conflicts.
+pub const CONFLICT: &str = "CONFLICT";
+/// Stands in a filter for every validation code of an invalid transaction.
+pub const INVALID: &str = "INVALID";
+
 /// The state of a webhook whose receiver wants no more.
 const GONE: &str = "gone";
+/// The state of a webhook that has made no attempt since it was resumed.
+const RESUMED: &str = "resumed";
 
 const SELECT_WEBHOOKS: &str = "SELECT id, person, url, kind, chaincode, event, secret, next_block,
     next_position, failure, state FROM console_webhooks WHERE channel = ?";
@@ -137,6 +144,8 @@ pub struct Webhook {
     pub failure: Option<String>,
     /// Whether its receiver has said that it wants no more.
     pub is_stopped: bool,
+    /// Whether it was resumed, and has made no attempt since.
+    pub is_retrying: bool,
 }
 
 impl<'a> Records<'a> {
@@ -224,16 +233,20 @@ impl<'a> Records<'a> {
         failure: Option<&str>,
     ) -> Result<(), IndexError> {
         let sql = Sql::new(
-            "UPDATE console_webhooks SET next_block = ?, next_position = ?, failure = ? WHERE id = ?",
+            "UPDATE console_webhooks SET next_block = ?, next_position = ?, failure = ?,
+             state = nullif(state, ?) WHERE id = ?",
         );
-        let sql = sql.bind(next.block).bind(next.position).bind(failure.map(Cell::name)).bind(id);
-        self.connection.execute(sql).map(drop)
+        let sql = sql.bind(next.block).bind(next.position).bind(failure.map(Cell::name));
+        self.connection.execute(sql.bind(RESUMED).bind(id)).map(drop)
     }
 
     /// Stops a webhook for a reason, or resumes it without one. Its checkpoint stays.
     pub fn stop_webhook(&mut self, id: &str, reason: Option<&str>) -> Result<(), IndexError> {
         let sql = Sql::new("UPDATE console_webhooks SET state = ?, failure = ? WHERE id = ?");
-        let sql = sql.bind(reason.map(|_| GONE)).bind(reason.map(Cell::name)).bind(id);
+        let sql = sql
+            .bind(if reason.is_some() { GONE } else { RESUMED })
+            .bind(reason.map(Cell::name))
+            .bind(id);
         self.connection.execute(sql).map(drop)
     }
 
@@ -259,7 +272,16 @@ impl Reader<'_> {
              LIMIT 1), outcome) ELSE outcome END AS shown, detail, outcome FROM console_audit a
              WHERE channel = ?) entries WHERE TRUE",
         );
-        let sql = sql.when("AND shown = ?", outcome.map(Cell::name));
+        let sql = match outcome {
+            Some(CONFLICT) => {
+                sql.then("AND shown IN ('MVCC_READ_CONFLICT', 'PHANTOM_READ_CONFLICT')")
+            }
+            Some(INVALID) => {
+                let sql = sql.then("AND shown NOT IN ('VALID', ?, ?, ?, ?)");
+                [PENDING, REFUSED, NOT_DONE, DONE].into_iter().fold(sql, Sql::bind)
+            }
+            _ => sql.when("AND shown = ?", outcome.map(Cell::name)),
+        };
         let sql = sql.when("AND number < ?", paging.number()?).then("ORDER BY number DESC");
         self.page(sql, paging.limit, audit_entry)
     }
@@ -295,16 +317,11 @@ impl Reader<'_> {
             let filter = EventFilter { chaincode: row.maybe_name(), name: row.maybe_name() };
             let secret = row.maybe_bytes().unwrap_or_default();
             let events = has_events.then_some(filter);
-            Webhook {
-                id,
-                person,
-                url,
-                events,
-                secret,
-                next: row.position(),
-                failure: row.maybe_name(),
-                is_stopped: row.text() == GONE,
-            }
+            let next = row.position();
+            let failure = row.maybe_name();
+            let state = row.text();
+            let [is_stopped, is_retrying] = [GONE, RESUMED].map(|name| state == name);
+            Webhook { id, person, url, events, secret, next, failure, is_stopped, is_retrying }
         })
     }
 }

@@ -9,6 +9,11 @@ use crate::sql::{Connection, Sql};
 /// The script at place `n` turns version `n` into `n + 1`. A released script never changes.
 const MIGRATIONS: &[&str] = &[include_str!("schema.sql"), include_str!("schema_2.sql")];
 
+/// Indexes that are no part of a version: the releases without them keep them current all the same.
+const INDEXES: &str = "CREATE INDEX IF NOT EXISTS deletions
+    ON writes (channel, chaincode, collection, block, position, number, time, key)
+    WHERE valid AND operation IN ('delete', 'purge')";
+
 /// Stands in a script for the days from 1970 to a transaction, which each database writes differently.
 const DAY_OF_TRANSACTION: &str = "day_of(t.time)";
 
@@ -17,16 +22,23 @@ const MIGRATION_LOCK: i64 = 0x7765_6674;
 
 /// Brings the database to the newest version, in one transaction.
 pub(crate) fn migrate(connection: &mut Connection) -> Result<(), IndexError> {
-    migrate_by(connection, MIGRATIONS)
+    migrate_by(connection, MIGRATIONS)?;
+    connection.transaction(|connection| lock(connection).and_then(|()| connection.script(INDEXES)))
+}
+
+/// Makes other consoles on the database wait for the end of this transaction.
+fn lock(connection: &mut Connection) -> Result<(), IndexError> {
+    match connection.is_sqlite() {
+        true => Ok(()),
+        false => connection.script(&format!("SELECT pg_advisory_xact_lock({MIGRATION_LOCK})")),
+    }
 }
 
 fn migrate_by(connection: &mut Connection, scripts: &[&str]) -> Result<(), IndexError> {
     let format = Format::new("the console's index", scripts.len() as u64);
     connection.transaction(|connection| {
         let is_sqlite = connection.is_sqlite();
-        if !is_sqlite {
-            connection.script(&format!("SELECT pg_advisory_xact_lock({MIGRATION_LOCK})"))?;
-        }
+        lock(connection)?;
         connection.script(
             "CREATE TABLE IF NOT EXISTS schema_version (version BIGINT NOT NULL, written_by TEXT NOT NULL)",
         )?;

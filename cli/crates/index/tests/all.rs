@@ -4,6 +4,8 @@
 
 mod backfill;
 mod chain;
+mod conflicts;
 mod content;
 mod filters;
 mod ledger;
+mod lists;

@@ -21,6 +21,8 @@ pub struct Ledger {
     pub index: Index,
     /// The collections whose values are stored. No value comes with a block.
     pub collections: Vec<String>,
+    /// When blocks are indexed. No block is dated later.
+    pub now: Time,
     directory: tempfile::TempDir,
 }
 
@@ -30,7 +32,7 @@ impl Ledger {
         let directory = tempfile::tempdir().unwrap();
         let index = Index::open(Location::Sqlite(directory.path().join("index.db"))).await.unwrap();
         let blocks = vec![network.genesis(CHANNEL)];
-        Self { blocks, network, index, collections: Vec::new(), directory }
+        Self { blocks, network, index, collections: Vec::new(), now: Time::default(), directory }
     }
 
     pub fn draft(&self) -> Draft {
@@ -57,7 +59,7 @@ impl Ledger {
         let mut batch = Batch::new(CHANNEL, &chain);
         let private = BTreeMap::new();
         let arrival = Arrival {
-            now: Time::default(),
+            now: self.now,
             is_live: false,
             private: &private,
             collections: &self.collections,

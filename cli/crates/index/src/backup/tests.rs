@@ -34,6 +34,7 @@ impl Scene {
             next: Position { block, position: 3 },
             failure: None,
             is_stopped: false,
+            is_retrying: false,
         };
         self.index.record(move |records| records.add_webhook("supply", hook)).await.unwrap();
     }

@@ -5,10 +5,11 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::identities::Signer;
-use super::reader::{Page, Paging, Reader};
+use super::page::{Page, Paging, text_cursor};
+use super::reader::Reader;
 use crate::data::Time;
 use crate::error::IndexError;
-use crate::sql::{Cell, Row};
+use crate::sql::{Cell, Row, Sql};
 
 const SELECT: &str =
     "SELECT block, hash, previous_hash, data_hash, time, transactions, invalid, size,
@@ -78,6 +79,45 @@ impl Reader<'_> {
             let cursor = block.number.to_string();
             (block, cursor)
         })
+    }
+
+    /// The blocks whose hashes start with `prefix`, by hash.
+    pub fn blocks_starting(
+        &mut self,
+        prefix: &str,
+        paging: &Paging,
+    ) -> Result<Page<Block>, IndexError> {
+        let sql = self.sql(SELECT).starting_with(["AND hash >= ?", "AND hash < ?"], prefix);
+        self.page(
+            sql.when("AND hash > ?", paging.text()?).then("ORDER BY hash"),
+            paging.limit,
+            |row| {
+                let block = Block::read(row);
+                let cursor = text_cursor([&block.hash]);
+                (block, cursor)
+            },
+        )
+    }
+
+    /// The last block before `end`. Times come from clients' clocks, and may be out of order. It is then the
+    /// block that leaves the fewest on the wrong side, so that no single transaction can move it far.
+    pub fn last_block_before(&mut self, end: Time) -> Result<Option<u64>, IndexError> {
+        let mut first = |condition| {
+            let sql = self.sql("SELECT block FROM blocks WHERE channel = ? AND").then(condition);
+            Ok(self.connection.first(sql.bind(end))?.map(|mut row| row.number()))
+        };
+        let last_early = first("time < ? ORDER BY block DESC LIMIT 1")?;
+        let first_late = first("time >= ? ORDER BY block LIMIT 1")?;
+        let Some(first_late) = first_late.filter(|late| Some(*late) < last_early) else {
+            return Ok(last_early);
+        };
+        let sql = Sql::new(
+            "SELECT block FROM (SELECT block, sum(CASE WHEN time < ? THEN 1 ELSE -1 END) OVER (ORDER BY block)
+             AS gain FROM blocks WHERE channel = ? AND block >= ? AND block <= ?) cuts
+             WHERE gain > 0 ORDER BY gain DESC, block LIMIT 1",
+        );
+        let sql = sql.bind(end).bind(self.channel).bind(first_late).bind(last_early);
+        Ok(self.connection.first(sql)?.map(|mut row| row.number()).or(first_late.checked_sub(1)))
     }
 
     /// Up to `limit` blocks from a number on, oldest first.

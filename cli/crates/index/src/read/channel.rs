@@ -10,13 +10,17 @@ use weft_protos::names::LIFECYCLE;
 use weft_types::ChannelId;
 
 use super::identities::Signer;
-use super::reader::{Page, Paging, Reader};
+use super::page::{Page, Paging};
+use super::reader::Reader;
 use super::state::Space;
 use crate::chain::Chain;
 use crate::data::{Position, Time};
 use crate::error::IndexError;
 use crate::sql::{Cell, Connection, Sql};
 use crate::write::ACTIVITY_SECONDS;
+
+const SELECT_CONFIGS: &str =
+    "SELECT block, sequence, time, signers FROM configs c WHERE channel = ?";
 
 /// How much of a channel is indexed.
 #[derive(Clone, Debug, Default, Serialize, JsonSchema)]
@@ -81,6 +85,16 @@ pub struct Approval {
     pub at: Position,
     /// What it approved.
     pub definition: ApproveChaincodeDefinitionForMyOrgArgs,
+}
+
+/// Appends the condition that somebody of this name has signed the update of the config `c`.
+pub(super) fn signed_by(sql: Sql, name: &str, msp_id: Option<&str>) -> Sql {
+    // An id is hexadecimal, and all have one length.
+    let sql = sql.then(
+        "AND EXISTS (SELECT 1 FROM identities s WHERE s.channel = c.channel AND s.name = ?
+         AND CAST(c.signers AS TEXT) LIKE '%' || s.identity || '%'",
+    );
+    sql.bind(Cell::name(name)).when("AND s.msp_id = ?", msp_id.map(Cell::name)).then(")")
 }
 
 pub(crate) fn channels(connection: &mut Connection) -> Result<Vec<String>, IndexError> {
@@ -149,7 +163,24 @@ impl Reader<'_> {
 
     /// The versions of the config, newest first.
     pub fn configs(&mut self, paging: &Paging) -> Result<Page<ConfigVersion>, IndexError> {
-        let sql = self.sql("SELECT block, sequence, time, signers FROM configs WHERE channel = ?");
+        self.configs_where(self.sql(SELECT_CONFIGS), paging)
+    }
+
+    /// The same for the updates that somebody of this name has signed: of one organization, or else of any.
+    pub fn configs_signed_by(
+        &mut self,
+        name: &str,
+        msp_id: Option<&str>,
+        paging: &Paging,
+    ) -> Result<Page<ConfigVersion>, IndexError> {
+        self.configs_where(signed_by(self.sql(SELECT_CONFIGS), name, msp_id), paging)
+    }
+
+    fn configs_where(
+        &mut self,
+        sql: Sql,
+        paging: &Paging,
+    ) -> Result<Page<ConfigVersion>, IndexError> {
         let sql = sql.when("AND block < ?", paging.number()?).then("ORDER BY block DESC");
         let found = self.page(sql, paging.limit, |row| {
             let block = row.number();

@@ -3,7 +3,10 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::reader::{Page, Paging, Reader};
+use super::history::Period;
+use super::page::{Page, Paging};
+use super::reader::Reader;
+use super::transactions::TransactionFilter;
 use crate::data::{Data, Position, Time};
 use crate::error::IndexError;
 use crate::sql::{Cell, Row, Sql};
@@ -53,16 +56,30 @@ impl Event {
 }
 
 impl Reader<'_> {
-    /// Events, newest first.
+    /// The events of a period, newest first.
     pub fn events(
         &mut self,
         filter: &EventFilter,
+        period: Period,
         paging: &Paging,
     ) -> Result<Page<Event>, IndexError> {
-        let sql = self
-            .select_events(filter)
-            .when_at("AND (block, position) < (?, ?)", paging.position()?);
-        self.page(sql.then("ORDER BY block DESC, position DESC"), paging.limit, Event::read)
+        let newest = |reader: &mut Self, sql: Sql, before, limit| {
+            let sql = sql.when_at("AND (block, position) < (?, ?)", before);
+            reader.page(sql.then("ORDER BY block DESC, position DESC"), limit, Event::read)
+        };
+        if period.from.is_none() && period.until.is_none() {
+            return newest(self, self.select_events(filter), paging.position()?, paging.limit);
+        }
+        let chaincode = filter.chaincode.clone();
+        let calls =
+            TransactionFilter { chaincode, valid: Some(true), period, ..Default::default() };
+        let weigh = |event: &Event| (event.at, event.payload.bytes().len());
+        self.by_spans(&calls, paging, weigh, |reader, blocks, before, limit| {
+            let sql = reader.select_events(filter).then("AND block >= ? AND block <= ?");
+            let sql = sql.bind(*blocks.start()).bind(*blocks.end());
+            let sql = sql.when("AND time >= ?", period.from).when("AND time < ?", period.until);
+            newest(reader, sql, before, limit)
+        })
     }
 
     /// Events from a place on and below a block, oldest first. `next` is set if there are more.

@@ -1,6 +1,12 @@
 //! Lookups that explain a revocation or a failed endorsement policy.
 
+use bytes::Bytes;
+use weft_base::report;
+use weft_protos::names::LIFECYCLE;
+use weft_protos::peer::collection_config::Payload;
 use weft_types::ValidationCode;
+use weft_validation::lifecycle::Definition;
+use weft_validation::lifecycle::state::{AccessError, ReadState};
 
 use super::identities::Identity;
 use super::reader::Reader;
@@ -38,6 +44,33 @@ impl Reader<'_> {
             }
         }
         Ok(found)
+    }
+
+    /// A contract's definition before a block, or why that cannot be read.
+    pub fn definition_before(
+        &mut self,
+        chaincode: &str,
+        block: u64,
+    ) -> Result<Result<Option<Definition>, String>, IndexError> {
+        let mut state =
+            Lifecycle { reader: self, before: Position::start_of(block), failure: None };
+        let found = Definition::read(&mut state, chaincode).map_err(|error| report(&error));
+        state.failure.map_or(Ok(found), Err)
+    }
+
+    /// For how many blocks a collection keeps its keys, unless that is for ever.
+    pub(super) fn block_to_live(
+        &mut self,
+        space: &Space,
+        block: u64,
+    ) -> Result<Option<u64>, IndexError> {
+        let Some(name) = &space.collection else { return Ok(None) };
+        let definition = self.definition_before(&space.chaincode, block)?.unwrap_or_default();
+        let configs = definition.into_iter().flat_map(|it| it.parameters.collections.config);
+        let mut all = configs
+            .filter_map(|config| config.payload)
+            .map(|Payload::StaticCollectionConfig(it)| it);
+        Ok(all.find(|it| it.name == *name).map(|it| it.block_to_live).filter(|blocks| *blocks > 0))
     }
 
     /// The policy of a key for the transaction at a place; in a collection, of a key's hash.
@@ -87,5 +120,27 @@ impl Reader<'_> {
         let sql = sql.bind(ValidationCode::MvccReadConflict.as_str_name());
         let sql = sql.bind(ValidationCode::PhantomReadConflict.as_str_name());
         Ok(self.connection.first(sql)?.map(|mut row| row.position()))
+    }
+}
+
+/// The state of `_lifecycle` before a place.
+struct Lifecycle<'a, 'b> {
+    reader: &'a mut Reader<'b>,
+    before: Position,
+    /// A failure of the database, which is no fault of the definition.
+    failure: Option<IndexError>,
+}
+
+impl ReadState for Lifecycle<'_, '_> {
+    fn read(&mut self, key: &str) -> Result<Option<Bytes>, AccessError> {
+        let space = Space { chaincode: LIFECYCLE.to_owned(), collection: None };
+        match self.reader.change_before(&space, key, self.before) {
+            Ok(change) => Ok(change.and_then(|change| Some(change.value?.bytes().into()))),
+            Err(error) => {
+                let cause = report(&error).into();
+                self.failure = Some(error);
+                Err(AccessError::Contract(cause))
+            }
+        }
     }
 }

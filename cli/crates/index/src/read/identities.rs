@@ -3,10 +3,11 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::reader::{Page, Paging, Reader, text_cursor};
+use super::page::{Page, Paging, text_cursor};
+use super::reader::Reader;
 use crate::data::Time;
 use crate::error::IndexError;
-use crate::sql::{Cell, Row};
+use crate::sql::{Cell, Row, Sql};
 use crate::text;
 
 const SELECT: &str = "SELECT identity, msp_id, name, units, serial, not_before, not_after,
@@ -45,6 +46,71 @@ pub struct Identity {
     pub first_block: u64,
 }
 
+/// A common name in an organization. All certificates that have it are taken for one person's.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Name {
+    /// The stored forms of the name and of the MSP id.
+    stored: [String; 2],
+}
+
+/// The place of a certificate in the lists by expiry.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Expiry {
+    not_after: Time,
+    serial: String,
+    /// In its stored form.
+    msp_id: String,
+}
+
+impl Name {
+    /// A name of an organization.
+    pub fn new(msp_id: &str, name: &str) -> Self {
+        Self { stored: [name, msp_id].map(text::bounded) }
+    }
+
+    /// The common name.
+    pub fn name(&self) -> String {
+        text::restore(self.stored[0].clone())
+    }
+
+    /// The organization.
+    pub fn msp_id(&self) -> String {
+        text::restore(self.stored[1].clone())
+    }
+
+    fn read(row: &mut Row) -> Self {
+        Self { stored: [row.text(), row.text()] }
+    }
+
+    fn cursor(&self) -> String {
+        text_cursor(self.stored.each_ref().map(String::as_str))
+    }
+
+    fn narrow(&self, sql: Sql) -> Sql {
+        let sql = sql.then("AND name = ? AND msp_id = ?");
+        self.stored.iter().map(String::as_str).fold(sql, Sql::bind)
+    }
+}
+
+impl Expiry {
+    /// That of a certificate with this hexadecimal serial number.
+    pub fn new(not_after: Time, serial: &str, msp_id: &str) -> Self {
+        Self { not_after, serial: serial.to_owned(), msp_id: text::bounded(msp_id) }
+    }
+
+    /// The place after which a page begins.
+    pub fn before(paging: &Paging) -> Result<Option<Self>, IndexError> {
+        let Some([time, serial, msp_id]) = paging.texts()? else { return Ok(None) };
+        let not_after = Time::parse(&time).ok_or(IndexError::Cursor)?;
+        Ok(Some(Self { not_after, serial, msp_id }))
+    }
+
+    /// The cursor of the page after it.
+    pub fn cursor(&self) -> String {
+        text_cursor([&self.not_after.to_string(), &self.serial, &self.msp_id])
+    }
+}
+
 impl Signer {
     pub(super) fn read(row: &mut Row) -> Self {
         Self { id: row.text(), msp_id: row.name(), name: row.name() }
@@ -52,6 +118,12 @@ impl Signer {
 }
 
 impl Identity {
+    /// Its place in the lists by expiry.
+    pub fn expiry(&self) -> Expiry {
+        let serial = self.serial.as_deref().unwrap_or_default();
+        Expiry::new(self.not_after.unwrap_or_default(), serial, &self.signer.msp_id)
+    }
+
     fn read(row: &mut Row) -> Self {
         Self {
             signer: Signer::read(row),
@@ -79,7 +151,7 @@ impl Reader<'_> {
         }
         self.page(sql.then("ORDER BY name, identity"), paging.limit, |row| {
             let identity = Identity::read(row);
-            let cursor = text_cursor(&identity.signer.id);
+            let cursor = text_cursor([&identity.signer.id]);
             (identity, cursor)
         })
     }
@@ -90,14 +162,78 @@ impl Reader<'_> {
         Ok(self.connection.all(sql, Identity::read)?.pop())
     }
 
-    /// The first identities to expire after a time. A certificate counts as renewed, and is left out,
-    /// when the index has a later one of the same name and organization.
-    pub fn expiring(&mut self, after: Time, limit: usize) -> Result<Vec<Identity>, IndexError> {
+    /// The identities that expire from a time on, the first to expire first. A certificate counts as renewed,
+    /// and is left out, when the index has a later one of the same name and organization.
+    pub fn expiring(&mut self, from: Time, paging: &Paging) -> Result<Page<Identity>, IndexError> {
         let sql = self.sql(SELECT).then(
             "AND not_after >= ? AND NOT EXISTS (SELECT 1 FROM identities later
              WHERE later.channel = i.channel AND later.name = i.name AND later.msp_id = i.msp_id
-             AND later.not_after > i.not_after) ORDER BY not_after LIMIT ?",
+             AND later.not_after > i.not_after)",
         );
-        self.connection.all(sql.bind(after).bind(limit), Identity::read)
+        let order =
+            ["AND (not_after, serial, msp_id) > (?, ?, ?)", "ORDER BY not_after, serial, msp_id"];
+        self.by_expiry(sql.bind(from), order, paging)
+    }
+
+    /// The identities of one name, the last to expire first.
+    pub fn identities_of(
+        &mut self,
+        name: &Name,
+        paging: &Paging,
+    ) -> Result<Page<Identity>, IndexError> {
+        let order =
+            ["AND (not_after, serial, msp_id) < (?, ?, ?)", "ORDER BY not_after DESC, serial DESC"];
+        self.by_expiry(name.narrow(self.sql(SELECT)), order, paging)
+    }
+
+    fn by_expiry(
+        &mut self,
+        mut sql: Sql,
+        [after, order]: [&'static str; 2],
+        paging: &Paging,
+    ) -> Result<Page<Identity>, IndexError> {
+        if let Some(Expiry { not_after, serial, msp_id }) = Expiry::before(paging)? {
+            sql = sql.then(after).bind(not_after).bind(serial).bind(msp_id);
+        }
+        self.page(sql.then(order), paging.limit, |row| {
+            let identity = Identity::read(row);
+            let cursor = identity.expiry().cursor();
+            (identity, cursor)
+        })
+    }
+
+    /// The names that start with `prefix`, with those of `further`, by name. It leaves out the empty name.
+    pub fn names(
+        &mut self,
+        prefix: &str,
+        mut further: Vec<Name>,
+        paging: &Paging,
+    ) -> Result<Page<Name>, IndexError> {
+        let after = paging.texts()?.map(|stored| Name { stored });
+        further.retain(|name| name.name().starts_with(prefix) && Some(name) > after.as_ref());
+        let sql = self
+            .sql("SELECT DISTINCT name, msp_id FROM identities WHERE channel = ? AND name > ''");
+        let mut sql = sql.starting_with(["AND name >= ?", "AND name < ?"], prefix);
+        if let Some(Name { stored: [name, msp_id] }) = after {
+            sql = sql.then("AND (name, msp_id) > (?, ?)").bind(name).bind(msp_id);
+        }
+        let own = self.page(sql.then("ORDER BY name, msp_id"), paging.limit, |row| {
+            (Name::read(row), String::new())
+        })?;
+        Ok(own.merge(Page::whole(further), paging.limit, Name::clone, Name::cursor))
+    }
+
+    /// The name of the identity with this id.
+    pub fn name_of(&mut self, id: &str) -> Result<Option<Name>, IndexError> {
+        let sql =
+            self.sql("SELECT name, msp_id FROM identities WHERE channel = ? AND identity = ?");
+        Ok(self.connection.all(sql.bind(Cell::name(id)), Name::read)?.pop())
+    }
+
+    /// Whether an identity of any organization has this name.
+    pub fn has_name(&mut self, name: &str) -> Result<bool, IndexError> {
+        let sql =
+            self.sql("SELECT identity FROM identities WHERE channel = ? AND name = ? LIMIT 1");
+        Ok(self.connection.first(sql.bind(Cell::name(name)))?.is_some())
     }
 }

@@ -1,26 +1,33 @@
 //! Queries on one channel. Lists come in pages: `next` is the cursor of the following one.
 
+mod accesses;
 mod blocks;
 mod channel;
 mod conflict;
 mod events;
 mod evidence;
 mod gaps;
+mod history;
 mod identities;
+mod page;
 mod reader;
+mod search;
 mod selector;
 mod spans;
 mod state;
 mod transactions;
 
+pub use accesses::{RangeRead, Read, TransactionDetail, Write};
 pub use blocks::{Block, BlockDetail};
 pub(crate) use channel::channels;
 pub use channel::{Activity, Approval, Checkpoint, ConfigVersion, Gap};
 pub use conflict::Conflict;
 pub use events::{Event, EventFilter};
 pub use evidence::KeyPolicy;
-pub use identities::{Identity, Signer};
-pub use reader::{Page, Paging, Reader, Shown};
+pub use history::{Change, Deletion, Period};
+pub use identities::{Expiry, Identity, Name, Signer};
+pub use page::{Page, Paging};
+pub use reader::{Reader, Shown};
 pub use spans::CallNames;
-pub use state::{Change, Entry, KeyFilter, Namespace, Period, Space};
-pub use transactions::{RangeRead, Read, Transaction, TransactionDetail, TransactionFilter, Write};
+pub use state::{Entry, KeyFilter, Namespace, Space};
+pub use transactions::{Transaction, TransactionFilter};

@@ -1,10 +1,6 @@
-//! What all queries share: the channel, the collections that may be shown, and paging.
+//! What all queries share: the channel, and the collections that may be shown.
 
-use base64::Engine as _;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use schemars::JsonSchema;
-use serde::Serialize;
-
+use super::page::Page;
 use crate::data::{Key, Position, parts_of};
 use crate::error::IndexError;
 use crate::sql::{Connection, Row, Sql};
@@ -20,26 +16,6 @@ pub struct Reader<'a> {
 /// The collections whose private keys and values a query returns, each as `CHAINCODE/COLLECTION`.
 #[derive(Clone, Debug, Default)]
 pub struct Shown(pub Vec<String>);
-
-/// Which part of a list is wanted.
-#[derive(Clone, Debug)]
-pub struct Paging {
-    /// Most items. A page with large values has fewer.
-    pub limit: usize,
-    /// `next` of the page before.
-    pub cursor: Option<String>,
-}
-
-/// A part of a list.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
-#[schemars(rename = "{T}Page")]
-pub struct Page<T> {
-    /// The items.
-    pub items: Vec<T>,
-    /// The cursor of the next page; absent on the last one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub next: Option<String>,
-}
 
 impl<'a> Reader<'a> {
     pub(crate) fn new(connection: &'a mut Connection, channel: &'a str) -> Self {
@@ -87,45 +63,16 @@ impl Shown {
         // It is empty for a private value that did not come.
         let full_key = row.maybe_name().filter(|key| !key.is_empty());
         let full_key = full_key.filter(|_| self.has(&chaincode, &collection));
-        let parts = parts_of(full_key.as_ref().unwrap_or(&stored));
         if collection.is_empty() {
-            let key = full_key.unwrap_or(stored);
-            return Key { chaincode, collection: None, key, private_key: None, parts };
+            return Key::new(&chaincode, None, &full_key.unwrap_or(stored));
         }
-        Key { chaincode, collection: Some(collection), key: stored, private_key: full_key, parts }
+        let parts = full_key.as_deref().and_then(parts_of);
+        Key { private_key: full_key, parts, ..Key::new(&chaincode, Some(&collection), &stored) }
     }
 
     pub(super) fn has_key(&self, key: &Key) -> bool {
         self.has(&key.chaincode, key.collection.as_deref().unwrap_or_default())
     }
-}
-
-impl Paging {
-    /// The first `limit` items.
-    pub fn first(limit: usize) -> Self {
-        Self { limit, cursor: None }
-    }
-
-    pub(crate) fn number(&self) -> Result<Option<u64>, IndexError> {
-        self.cursor.as_ref().map(|text| text.parse().or(Err(IndexError::Cursor))).transpose()
-    }
-
-    pub(super) fn position(&self) -> Result<Option<Position>, IndexError> {
-        self.cursor.as_ref().map(|text| text.parse().or(Err(IndexError::Cursor))).transpose()
-    }
-
-    /// The stored text that [`text_cursor`] was given.
-    pub(super) fn text(&self) -> Result<Option<String>, IndexError> {
-        let decode = |cursor: &String| {
-            let text = String::from_utf8(URL_SAFE_NO_PAD.decode(cursor).ok()?).ok()?;
-            (!text.contains('\0')).then_some(text)
-        };
-        self.cursor.as_ref().map(|cursor| decode(cursor).ok_or(IndexError::Cursor)).transpose()
-    }
-}
-
-pub(super) fn text_cursor(stored: &str) -> String {
-    URL_SAFE_NO_PAD.encode(stored)
 }
 
 impl Sql {

@@ -12,7 +12,8 @@ use bytes::Bytes;
 use serde_json::Value;
 use weft_query::{Dialect, Limits, Query, QueryError, Search, Source, SourceError, Span};
 
-use super::reader::{Page, Paging, Reader, Shown, text_cursor};
+use super::page::{Page, Paging, text_cursor};
+use super::reader::{Reader, Shown};
 use super::state::{Entry, KeyFilter, Space};
 use crate::data::{Data, Key, Position, Time};
 use crate::error::IndexError;
@@ -68,14 +69,14 @@ impl Reader<'_> {
                 items.push(Entry { key, at, time, value: Data::of(&row.value) });
                 page_bytes += row.key.len() + row.value.len();
                 if items.len() == paging.limit || page_bytes >= RESULT_BYTES {
-                    return Ok(Page { items, next: Some(text_cursor(&stored_key)) });
+                    return Ok(Page { items, next: Some(text_cursor([&stored_key])) });
                 }
             }
             if is_last || found.is_cut {
                 break;
             }
         }
-        Ok(Page { items, next: after.as_deref().map(text_cursor) })
+        Ok(Page { items, next: after.map(|key| text_cursor([&key])) })
     }
 }
 

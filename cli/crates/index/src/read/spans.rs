@@ -5,10 +5,12 @@ use std::ops::RangeInclusive;
 
 use serde::Serialize;
 
+use super::page::{Page, Paging};
 use super::reader::Reader;
 use super::transactions::TransactionFilter;
+use crate::data::Position;
 use crate::error::IndexError;
-use crate::sql::{Cell, Sql};
+use crate::sql::{Cell, RESULT_BYTES, Sql};
 
 const SPANS_AT_ONCE: usize = 64;
 const MAX_NAMES: usize = 200;
@@ -23,9 +25,45 @@ pub struct CallNames {
 }
 
 impl Reader<'_> {
+    /// A page, newest first, of what `query` finds in the blocks that may have a match. `query` gets the
+    /// place before which it searches, and its limit. `weigh` gives an item's place and size.
+    pub(super) fn by_spans<T>(
+        &mut self,
+        filter: &TransactionFilter,
+        paging: &Paging,
+        weigh: impl Fn(&T) -> (Position, usize),
+        query: impl Fn(
+            &mut Self,
+            &RangeInclusive<u64>,
+            Option<Position>,
+            usize,
+        ) -> Result<Page<T>, IndexError>,
+    ) -> Result<Page<T>, IndexError> {
+        let before = paging.position()?;
+        let mut items: Vec<T> = Vec::new();
+        let mut unread = Some(before.map_or(u64::MAX, |at| at.block));
+        while let Some(last_block) = unread.take() {
+            for blocks in self.spans(filter, last_block)? {
+                // With two upper bounds, a database may start at the greater.
+                let before = before.filter(|at| at.block <= *blocks.end());
+                // One more, which shows that a next page exists.
+                let page = query(self, &blocks, before, paging.limit + 1 - items.len())?;
+                items.extend(page.items);
+                let bytes: usize = items.iter().map(|item| weigh(item).1).sum();
+                if page.next.is_some() || items.len() > paging.limit || bytes >= RESULT_BYTES {
+                    items.truncate(paging.limit);
+                    let next = items.last().map(|last| weigh(last).0.to_string());
+                    return Ok(Page { items, next });
+                }
+                unread = blocks.start().checked_sub(1);
+            }
+        }
+        Ok(Page::whole(items))
+    }
+
     /// Ranges of blocks up to `last_block` that may have a match, newest first. If they are not empty,
     /// more may lie below the last.
-    pub(super) fn spans(
+    fn spans(
         &mut self,
         filter: &TransactionFilter,
         last_block: u64,
@@ -53,12 +91,12 @@ impl Reader<'_> {
         let functions = self.sql("SELECT DISTINCT function FROM call_spans WHERE channel = ?");
         let organizations = self.sql("SELECT DISTINCT msp_id FROM call_spans WHERE channel = ?");
         Ok(CallNames {
-            functions: self.names(functions)?,
-            organizations: self.names(organizations)?,
+            functions: self.suggestions(functions)?,
+            organizations: self.suggestions(organizations)?,
         })
     }
 
-    fn names(&mut self, select: Sql) -> Result<Vec<String>, IndexError> {
+    fn suggestions(&mut self, select: Sql) -> Result<Vec<String>, IndexError> {
         let sql = select.then("AND valid ORDER BY 1 LIMIT ?").bind(MAX_NAMES);
         let mut names = self.connection.all(sql, |row| row.name())?;
         names.retain(|name| !name.is_empty());

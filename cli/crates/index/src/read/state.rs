@@ -1,17 +1,23 @@
-//! Keys: their current values and their history.
+//! Keys and their values, now or after a past block.
 
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::identities::Signer;
-use super::reader::{Page, Paging, Reader, Shown, text_cursor};
+use super::page::{Page, Paging, text_cursor};
+use super::reader::{Reader, Shown};
 use crate::data::{Data, Key, Position, Time};
 use crate::error::IndexError;
 use crate::sql::{Cell, Row, Sql};
 use crate::text;
 
-pub(super) const SELECT_STATE: &str = "SELECT key, chaincode, collection, key, full_key, block,
-    position, time, value_json, value_text, value_bytes FROM state WHERE channel = ?";
+const SELECT: &str = "SELECT key, chaincode, collection, key, full_key, block, position, time,
+    value_json, value_text, value_bytes FROM";
+/// The last change of each key up to a block, where that left a value.
+const LAST_PUTS: &str = "AND w.block <= ? AND w.valid AND w.operation = 'put' AND NOT EXISTS (
+    SELECT 1 FROM writes l WHERE l.channel = w.channel AND l.chaincode = w.chaincode
+    AND l.collection = w.collection AND l.key = w.key AND l.block >= w.block AND l.block <= ?
+    AND (l.block, l.position, l.number) > (w.block, w.position, w.number)
+    AND l.valid AND l.operation <> 'policy')";
 
 /// The most types of composite keys that are listed.
 const MAX_KEY_TYPES: usize = 50;
@@ -42,6 +48,9 @@ pub struct Namespace {
     pub has_simple_keys: bool,
     /// The first 50 types of its composite keys.
     pub key_types: Vec<String>,
+    /// Whether it may have further types.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_more_key_types: bool,
     /// The number of a collection's keys whose current value the index never got, if there
     /// are any. Lists and selectors leave these keys out.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -55,6 +64,8 @@ pub struct KeyFilter {
     pub prefix: String,
     /// Whether composite keys are left out.
     pub only_simple: bool,
+    /// The block after which the keys are wanted as they were; the newest when absent.
+    pub block: Option<u64>,
 }
 
 /// A key with its current value.
@@ -70,40 +81,6 @@ pub struct Entry {
     pub time: Time,
     /// The value.
     pub value: Data,
-}
-
-/// A valid transaction's change of a key.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct Change {
-    /// The place of the transaction.
-    #[serde(flatten)]
-    pub at: Position,
-    /// Its id.
-    pub transaction_id: String,
-    /// Its time, by its creator's clock.
-    pub time: Time,
-    /// Its creator.
-    pub creator: Signer,
-    /// The function that it called.
-    pub function: String,
-    /// `put`, `delete`, or `purge` for a private key.
-    pub operation: String,
-    /// The hash of a private value.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub value_hash: Option<String>,
-    /// The new value; absent after a delete, and for a private value that is not shown.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub value: Option<Data>,
-}
-
-/// A period of time; both ends are optional.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Period {
-    /// Its first moment.
-    pub from: Option<Time>,
-    /// The first moment after it.
-    pub until: Option<Time>,
 }
 
 impl Space {
@@ -126,10 +103,35 @@ impl Space {
     }
 }
 
+impl KeyFilter {
+    /// Appends the conditions on `w.key` for its keys, and for those after the stored key `after`.
+    pub(super) fn narrow(
+        &self,
+        sql: Sql,
+        [from, below]: [&'static str; 2],
+        after: Option<String>,
+    ) -> Sql {
+        let prefix = text::prefix(&self.prefix);
+        let least = self.only_simple.then(|| FIRST_SIMPLE_KEY.to_owned());
+        // One lower bound: of two, a database may seek to the lesser. No stored text has U+0000.
+        let first =
+            least.max(after.map(|key| key + "\u{1}")).unwrap_or_default().max(prefix.clone());
+        let sql = sql.then(from).bind(first).when(below, text::after_prefix(&prefix));
+        let whole = text::escape(&self.prefix);
+        if whole == prefix {
+            return sql;
+        }
+        // Only the beginning of a long key is in its stored form.
+        let end = text::after_prefix(&whole);
+        let sql = sql.then("AND coalesce(w.full_key, w.key) >= ?").bind(whole);
+        sql.when("AND coalesce(w.full_key, w.key) < ?", end)
+    }
+}
+
 impl Entry {
-    /// Reads a row of [`SELECT_STATE`]; the cursor after it comes second.
+    /// Reads a row of [`SELECT`]; the cursor after it comes second.
     fn read(shown: &Shown, row: &mut Row) -> (Self, String) {
-        let cursor = text_cursor(&row.text());
+        let cursor = text_cursor([&row.text()]);
         let key = shown.key(row);
         let at = row.position();
         (Self { key, at, time: row.time(), value: row.value().unwrap_or_default() }, cursor)
@@ -154,18 +156,28 @@ impl Reader<'_> {
         })
     }
 
-    /// The kinds of keys in a space. It reads one key of each type.
+    /// The kinds of keys in a space.
     pub fn namespace(&mut self, space: Space) -> Result<Namespace, IndexError> {
+        let (key_types, has_more_key_types) = self.key_types(&space, MAX_KEY_TYPES)?;
+        let has_simple_keys = self.first_key_from(&space, FIRST_SIMPLE_KEY)?.is_some();
+        let absent_values = Some(self.count_absent(&space)?).filter(|count| *count > 0);
+        Ok(Namespace { space, has_simple_keys, key_types, has_more_key_types, absent_values })
+    }
+
+    /// The first types of a space's composite keys, and whether more may follow. It reads one key of each.
+    pub(super) fn key_types(
+        &mut self,
+        space: &Space,
+        limit: usize,
+    ) -> Result<(Vec<String>, bool), IndexError> {
         let mut key_types = Vec::new();
         let mut from = SEPARATOR.to_owned();
-        for _ in 0..MAX_KEY_TYPES + MAX_UNTYPED_KEYS {
-            if key_types.len() == MAX_KEY_TYPES {
-                break;
-            }
-            let Some(stored) = self.first_key_from(&space, &from)? else { break };
+        for _ in 0..limit + MAX_UNTYPED_KEYS {
+            let stored = self.first_key_from(space, &from)?.unwrap_or_default();
             let key = text::restore(stored.clone());
-            let Some(rest) = key.strip_prefix('\0') else { break };
+            let Some(rest) = key.strip_prefix('\0') else { return Ok((key_types, false)) };
             from = match rest.split_once('\0') {
+                Some(_) if key_types.len() == limit => break,
                 Some((name, _)) => {
                     key_types.push(name.to_owned());
                     text::escape(&format!("\0{name}\u{1}"))
@@ -174,9 +186,7 @@ impl Reader<'_> {
                 None => format!("{stored}\u{1}"),
             };
         }
-        let has_simple_keys = self.first_key_from(&space, FIRST_SIMPLE_KEY)?.is_some();
-        let absent_values = Some(self.count_absent(&space)?).filter(|count| *count > 0);
-        Ok(Namespace { space, has_simple_keys, key_types, absent_values })
+        Ok((key_types, true))
     }
 
     /// The keys whose last write has a private value that should be stored and did not come.
@@ -230,73 +240,51 @@ impl Reader<'_> {
         filter: &KeyFilter,
         after: Option<String>,
     ) -> Sql {
-        let prefix = text::prefix(&filter.prefix);
-        let end = text::after_prefix(&prefix);
-        let first =
-            if filter.only_simple { prefix.max(FIRST_SIMPLE_KEY.to_owned()) } else { prefix };
-        let sql = space.bind(self.sql(SELECT_STATE).then("AND chaincode = ? AND collection = ?"));
-        // One lower bound: of two, a database may seek to the lesser.
-        let sql = match after.filter(|after| *after >= first) {
-            Some(after) => sql.then("AND key > ?").bind(after),
-            None => sql.then("AND key >= ?").bind(first),
+        let sql = self.select_entries(space, filter.block);
+        filter.narrow(sql, ["AND w.key >= ?", "AND w.key < ?"], after).then("ORDER BY w.key")
+    }
+
+    fn select_entries(&self, space: &Space, block: Option<u64>) -> Sql {
+        let sql = self.sql(SELECT).then(if block.is_some() { "writes" } else { "state" });
+        let sql = space.bind(sql.then("w WHERE channel = ? AND chaincode = ? AND collection = ?"));
+        match block {
+            Some(block) => sql.then(LAST_PUTS).bind(block).bind(block),
+            None => sql,
+        }
+    }
+
+    /// The public key that has this [`Key::key_id`], if a transaction has written it.
+    pub fn key_by_id(&mut self, space: &Space, id: &str) -> Result<Option<String>, IndexError> {
+        let Ok(stored) = (Paging { limit: 1, cursor: Some(id.to_owned()) }).text() else {
+            return Ok(None);
         };
-        sql.when("AND key < ?", end).then("ORDER BY key")
+        let sql = self.sql(
+            "SELECT full_key FROM writes WHERE channel = ? AND chaincode = ? AND collection = ?
+             AND collection = '' AND key = ? LIMIT 1",
+        );
+        Ok(self
+            .connection
+            .first(space.bind(sql).bind(stored))?
+            .and_then(|mut row| row.maybe_name()))
     }
 
     /// The current value of a key; in a collection, of a key's hash.
     pub fn key(&mut self, space: &Space, key: &str) -> Result<Option<Entry>, IndexError> {
+        self.key_after(space, key, None)
+    }
+
+    /// The same after a block, or else now.
+    pub fn key_after(
+        &mut self,
+        space: &Space,
+        key: &str,
+        block: Option<u64>,
+    ) -> Result<Option<Entry>, IndexError> {
         if !space.is_shown(&self.shown) {
             return Ok(None);
         }
-        let sql = self.sql(SELECT_STATE).then("AND chaincode = ? AND collection = ? AND key = ?");
-        let row = self.connection.first(space.bind(sql).bind(Cell::name(key)))?;
+        let sql = self.select_entries(space, block).then("AND w.key = ?");
+        let row = self.connection.first(sql.bind(Cell::name(key)))?;
         Ok(row.map(|mut row| Entry::read(&self.shown, &mut row).0))
-    }
-
-    /// The changes of a key, newest first.
-    pub fn history(
-        &mut self,
-        space: &Space,
-        key: &str,
-        period: Period,
-        paging: &Paging,
-    ) -> Result<Page<Change>, IndexError> {
-        let sql = self.sql(
-            "SELECT w.block, w.position, t.tx_id, w.time, i.identity, i.msp_id, i.name, t.function,
-             w.operation, w.value_hash, w.value_json, w.value_text, w.value_bytes FROM writes w
-             LEFT JOIN transactions t ON t.channel = w.channel AND t.block = w.block AND t.position = w.position
-             LEFT JOIN identities i ON i.channel = t.channel AND i.identity = t.creator
-             WHERE w.channel = ? AND w.chaincode = ? AND w.collection = ? AND w.key = ?
-             AND w.valid AND w.operation <> 'policy'",
-        );
-        let sql = space.bind(sql).bind(Cell::name(key));
-        let sql = sql.when("AND w.time >= ?", period.from).when("AND w.time < ?", period.until);
-        let sql = sql.when_at("AND (w.block, w.position) < (?, ?)", paging.position()?);
-        let is_shown = space.is_shown(&self.shown);
-        self.page(sql.then("ORDER BY w.block DESC, w.position DESC"), paging.limit, |row| {
-            let change = Change {
-                at: row.position(),
-                transaction_id: row.name(),
-                time: row.time(),
-                creator: Signer::read(row),
-                function: row.name(),
-                operation: row.text(),
-                value_hash: row.maybe_text(),
-                value: row.value().filter(|_| is_shown),
-            };
-            let cursor = change.at.to_string();
-            (change, cursor)
-        })
-    }
-
-    /// The last change of a key before a place.
-    pub fn change_before(
-        &mut self,
-        space: &Space,
-        key: &str,
-        at: Position,
-    ) -> Result<Option<Change>, IndexError> {
-        let paging = Paging { limit: 1, cursor: Some(at.to_string()) };
-        Ok(self.history(space, key, Period::default(), &paging)?.items.pop())
     }
 }

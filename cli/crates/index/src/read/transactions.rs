@@ -1,26 +1,25 @@
-//! Transactions: lists of them, and one with all that it read and wrote.
+//! Lists of transactions.
+
+use std::cmp::Reverse;
 
 use schemars::JsonSchema;
 use serde::Serialize;
-use weft_types::ValidationCode;
 
-use super::conflict::Conflict;
-use super::events::Event;
+use super::channel::signed_by;
+use super::history::Period;
 use super::identities::Signer;
-use super::reader::{Page, Paging, Reader};
-use super::state::{Period, Space};
-use crate::data::{Data, Key, Position, Time};
+use super::page::{Page, Paging, text_cursor};
+use super::reader::Reader;
+use crate::data::{Data, Position, Time};
 use crate::error::IndexError;
-use crate::sql::{Cell, RESULT_BYTES, Row, Sql};
+use crate::sql::{Cell, Row, Sql};
 
 const SELECT: &str = "SELECT t.block, t.position, t.tx_id, t.type, t.time, t.valid, t.code,
     i.identity, i.msp_id, i.name, t.chaincode, t.function, t.arguments FROM transactions t
     LEFT JOIN identities i ON i.channel = t.channel AND i.identity = t.creator WHERE t.channel = ?";
 
-/// The most reads, ranges and writes of each kind in a transaction's detail.
-const MAX_ACCESSES: usize = 500;
-/// The most bytes of earlier values in a transaction's detail.
-const MAX_BEFORE_BYTES: usize = 4 * 1024 * 1024;
+/// The most certificates of one person whose transactions are listed together.
+const MAX_CREATORS: usize = 2000;
 
 /// A transaction.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
@@ -52,82 +51,6 @@ pub struct Transaction {
     pub arguments: Vec<Data>,
 }
 
-/// A transaction with what it read and wrote.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct TransactionDetail {
-    /// The transaction.
-    #[serde(flatten)]
-    pub transaction: Transaction,
-    /// The version of the contract.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub chaincode_version: Option<String>,
-    /// What the contract returned.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub response: Option<Data>,
-    /// The peers that endorsed it.
-    pub endorsers: Vec<Signer>,
-    /// The keys that it read.
-    pub reads: Vec<Read>,
-    /// The ranges that it read.
-    pub ranges: Vec<RangeRead>,
-    /// Its writes.
-    pub writes: Vec<Write>,
-    /// Whether reads, ranges or writes are left out: above 500 of a kind, or 4 MiB. SQL has all.
-    pub is_partial: bool,
-    /// Its event.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub event: Option<Event>,
-    /// For a conflict, the write that came first.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub conflict: Option<Conflict>,
-}
-
-/// The read of a key.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
-pub struct Read {
-    /// The key.
-    #[serde(flatten)]
-    pub key: Key,
-    /// The transaction that had last written it; absent if the key did not exist.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub version: Option<Position>,
-}
-
-/// The read of a range of keys.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
-pub struct RangeRead {
-    /// The contract.
-    pub chaincode: String,
-    /// The first key.
-    pub start: String,
-    /// The key at which it ends; empty for no end.
-    pub end: String,
-}
-
-/// The write of a key.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct Write {
-    /// The key.
-    #[serde(flatten)]
-    pub key: Key,
-    /// `put`, `delete`, `purge`, or `policy` for the key's endorsement policy.
-    pub operation: String,
-    /// The hash of a private value.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub value_hash: Option<String>,
-    /// The new value or policy; absent after a delete, and for a private value that is not shown.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub value: Option<Data>,
-    /// The value before the transaction, if the index has one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub before: Option<Data>,
-    /// Whether blocks that are not indexed may have written it before. `before` is then absent.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub is_before_unknown: bool,
-}
-
 /// Which transactions are wanted.
 #[derive(Clone, Debug, Default)]
 pub struct TransactionFilter {
@@ -137,6 +60,8 @@ pub struct TransactionFilter {
     pub chaincode: Option<String>,
     /// Those of one identity, by its id.
     pub creator: Option<String>,
+    /// Whether config updates are left out. Their creator is only the orderer that applied them.
+    pub skips_configs: bool,
     /// The valid ones, or the invalid ones.
     pub valid: Option<bool>,
     /// Those of one function.
@@ -190,26 +115,45 @@ impl Reader<'_> {
         if !filter.needs_spans() {
             return self.matching(self.sql(SELECT), filter, before, paging.limit);
         }
-        let mut items: Vec<Transaction> = Vec::new();
-        let mut unread = Some(before.map_or(u64::MAX, |at| at.block));
-        while let Some(last_block) = unread.take() {
-            for blocks in self.spans(filter, last_block)? {
-                let sql = self.sql(SELECT).then("AND t.block >= ? AND t.block <= ?");
-                let sql = sql.bind(*blocks.start()).bind(*blocks.end());
-                // With two upper bounds, a database may start at the greater.
-                let before = before.filter(|at| at.block <= *blocks.end());
-                // One more, which shows that a next page exists.
-                let page = self.matching(sql, filter, before, paging.limit + 1 - items.len())?;
-                items.extend(page.items);
-                let bytes: usize = items.iter().map(Transaction::argument_bytes).sum();
-                if page.next.is_some() || items.len() > paging.limit || bytes >= RESULT_BYTES {
-                    items.truncate(paging.limit);
-                    return Ok(Page { next: items.last().map(|last| last.at.to_string()), items });
-                }
-                unread = blocks.start().checked_sub(1);
-            }
+        let weigh = |one: &Transaction| (one.at, one.argument_bytes());
+        self.by_spans(filter, paging, weigh, |reader, blocks, before, limit| {
+            let sql = reader.sql(SELECT).then("AND t.block >= ? AND t.block <= ?");
+            reader.matching(sql.bind(*blocks.start()).bind(*blocks.end()), filter, before, limit)
+        })
+    }
+
+    /// The same for what a person has made: the transactions that a certificate with this name has created,
+    /// and the config updates that one has signed. `filter.organization` is that of the person.
+    pub fn transactions_of(
+        &mut self,
+        name: &str,
+        filter: &TransactionFilter,
+        paging: &Paging,
+    ) -> Result<Page<Transaction>, IndexError> {
+        let mut filter = filter.clone();
+        let msp_id = filter.organization.take();
+        let sql = self
+            .sql(SELECT)
+            .then("AND t.block IN (SELECT block FROM configs c WHERE c.channel = ?");
+        let sql = signed_by(sql.bind(self.channel), name, msp_id.as_deref()).then(")");
+        let mut all = self.matching(sql, &filter, paging.position()?, paging.limit)?;
+        let sql = self.sql(
+            "SELECT identity FROM identities i WHERE channel = ? AND name = ? AND EXISTS (
+             SELECT 1 FROM transactions t WHERE t.channel = i.channel AND t.creator = i.identity)",
+        );
+        let sql =
+            sql.bind(Cell::name(name)).when("AND msp_id = ?", msp_id.as_deref().map(Cell::name));
+        let creators = self.page(sql, MAX_CREATORS, |row| (row.text(), String::new()))?;
+        if creators.next.is_some() {
+            return Err(IndexError::TooManyCertificates { limit: MAX_CREATORS });
         }
-        Ok(Page { items, next: None })
+        // One query for all would sort all their transactions.
+        for creator in creators.items.into_iter().map(Some) {
+            let filter = TransactionFilter { creator, skips_configs: true, ..filter.clone() };
+            let own = self.transactions(&filter, paging)?;
+            all = all.merge(own, paging.limit, |one| Reverse(one.at), |one| one.at.to_string());
+        }
+        Ok(all)
     }
 
     /// The rows of `select` that match a filter and come before a place, newest first.
@@ -227,6 +171,7 @@ impl Reader<'_> {
         let sql = sql.when("AND t.time < ?", filter.period.until);
         let sql = sql.when("AND t.chaincode = ?", filter.chaincode.as_deref().map(Cell::name));
         let sql = sql.when("AND t.creator = ?", filter.creator.as_deref().map(Cell::name));
+        let sql = sql.when("AND t.type <> ?", filter.skips_configs.then_some("CONFIG"));
         let sql = match filter.valid {
             // As the partial index states it.
             Some(false) => sql.then("AND t.valid = FALSE"),
@@ -241,14 +186,27 @@ impl Reader<'_> {
         })
     }
 
-    /// Up to `limit` transactions whose ids start with `prefix`.
+    /// The transactions whose ids start with `prefix`, by id.
     pub fn transactions_starting(
         &mut self,
         prefix: &str,
-        limit: usize,
-    ) -> Result<Vec<Transaction>, IndexError> {
-        let sql = self.sql(SELECT).starting_with(["AND t.tx_id >= ?", "AND t.tx_id < ?"], prefix);
-        self.connection.all(sql.then("ORDER BY t.tx_id LIMIT ?").bind(limit), Transaction::read)
+        paging: &Paging,
+    ) -> Result<Page<Transaction>, IndexError> {
+        let mut sql =
+            self.sql(SELECT).starting_with(["AND t.tx_id >= ?", "AND t.tx_id < ?"], prefix);
+        if let Some([at]) = paging.texts()? {
+            let at: Position = at.parse().or(Err(IndexError::Cursor))?;
+            sql = sql.then(
+                "AND (t.tx_id, t.block, t.position) > (SELECT tx_id, block, position FROM transactions
+                 WHERE channel = ? AND block = ? AND position = ?)",
+            );
+            sql = sql.bind(self.channel).bind_position(at);
+        }
+        self.page(sql.then("ORDER BY t.tx_id, t.block, t.position"), paging.limit, |row| {
+            let transaction = Transaction::read(row);
+            let cursor = text_cursor([&transaction.at.to_string()]);
+            (transaction, cursor)
+        })
     }
 
     /// A transaction by its id or as `BLOCK.POSITION`. Of several with one id it is the valid one, or
@@ -263,126 +221,5 @@ impl Reader<'_> {
             }
         };
         Ok(self.connection.all(sql, Transaction::read)?.pop())
-    }
-
-    /// The same with what it read and wrote.
-    pub fn transaction_detail(
-        &mut self,
-        name: &str,
-    ) -> Result<Option<TransactionDetail>, IndexError> {
-        let Some(transaction) = self.transaction(name)? else { return Ok(None) };
-        let at = transaction.at;
-        let sql = self.of(at, "SELECT chaincode_version, response FROM transactions");
-        let Some(mut row) = self.connection.first(sql)? else { return Ok(None) };
-        let chaincode_version = row.maybe_name();
-        let response = row.json::<Option<serde_json::Value>>().as_ref().map(Data::from_stored);
-        let reads = self.reads(at)?;
-        let ranges = self.ranges(at)?;
-        let writes = self.writes(at)?;
-        Ok(Some(TransactionDetail {
-            chaincode_version,
-            response,
-            endorsers: self.endorsers(at)?,
-            event: self.event_at(at)?,
-            conflict: self.conflict_of(&transaction, &reads.items)?,
-            is_partial: reads.next.is_some() || ranges.next.is_some() || writes.next.is_some(),
-            reads: reads.items,
-            ranges: ranges.items,
-            writes: writes.items,
-            transaction,
-        }))
-    }
-
-    /// The rows of one transaction in a table.
-    fn of(&self, at: Position, select: &'static str) -> Sql {
-        self.sql(select).then("WHERE channel = ? AND block = ? AND position = ?").bind_position(at)
-    }
-
-    fn accesses<T>(
-        &mut self,
-        sql: Sql,
-        mut read: impl FnMut(&mut Row) -> T,
-    ) -> Result<Page<T>, IndexError> {
-        self.page(sql.then("ORDER BY number"), MAX_ACCESSES, |row| (read(row), String::new()))
-    }
-
-    fn endorsers(&mut self, at: Position) -> Result<Vec<Signer>, IndexError> {
-        let sql = self.sql(
-            "SELECT i.identity, i.msp_id, i.name FROM endorsements e
-             JOIN identities i ON i.channel = e.channel AND i.identity = e.identity
-             WHERE e.channel = ? AND e.block = ? AND e.position = ? ORDER BY i.msp_id",
-        );
-        self.connection.all(sql.bind_position(at), Signer::read)
-    }
-
-    fn reads(&mut self, at: Position) -> Result<Page<Read>, IndexError> {
-        let select = "SELECT chaincode, collection, key, full_key, version_block, version_position FROM reads";
-        let shown = self.shown.clone();
-        self.accesses(self.of(at, select), |row| {
-            let key = shown.key(row);
-            let version =
-                row.maybe_number().map(|block| Position { block, position: row.number() });
-            Read { key, version }
-        })
-    }
-
-    fn ranges(&mut self, at: Position) -> Result<Page<RangeRead>, IndexError> {
-        let sql = self.of(at, "SELECT chaincode, start_key, end_key FROM range_reads");
-        self.accesses(sql, |row| RangeRead {
-            chaincode: row.name(),
-            start: row.name(),
-            end: row.name(),
-        })
-    }
-
-    fn writes(&mut self, at: Position) -> Result<Page<Write>, IndexError> {
-        let select =
-            "SELECT chaincode, collection, key, full_key, operation, value_hash, value_json,
-            value_text, value_bytes FROM writes";
-        let shown = self.shown.clone();
-        let mut writes = self.accesses(self.of(at, select), |row| {
-            let key = shown.key(row);
-            let operation = row.text();
-            let value_hash = row.maybe_text();
-            let value = row.value().filter(|_| shown.has_key(&key));
-            Write { key, operation, value_hash, value, before: None, is_before_unknown: false }
-        })?;
-        let has_gaps = !self.gaps()?.is_empty();
-        let mut bytes = 0;
-        for (number, write) in writes.items.iter_mut().enumerate() {
-            if bytes > MAX_BEFORE_BYTES {
-                writes.items.truncate(number);
-                writes.next = Some(String::new());
-                break;
-            }
-            if write.operation != "policy" {
-                let before = self.change_before(&Space::of(&write.key), &write.key.key, at)?;
-                let changed_in = before.as_ref().map(|change| change.at.block);
-                write.is_before_unknown =
-                    has_gaps && self.gap_between(&write.key.chaincode, changed_in, at.block)?;
-                write.before =
-                    before.filter(|_| !write.is_before_unknown).and_then(|one| one.value);
-            }
-            let before =
-                write.before.iter().filter_map(|data| data.text.as_ref().or(data.base64.as_ref()));
-            bytes += before.map(String::len).sum::<usize>();
-        }
-        Ok(writes)
-    }
-
-    fn conflict_of(
-        &mut self,
-        loser: &Transaction,
-        reads: &[Read],
-    ) -> Result<Option<Conflict>, IndexError> {
-        match ValidationCode::from_str_name(&loser.code) {
-            Some(ValidationCode::PhantomReadConflict) => self.winner_of_ranges(loser.at),
-            Some(ValidationCode::MvccReadConflict) => {
-                let winners =
-                    reads.iter().map(|read| self.winner_of_key(&read.key, read.version, loser.at));
-                winners.filter_map(Result::transpose).next().transpose()
-            }
-            _ => Ok(None),
-        }
     }
 }

@@ -83,17 +83,19 @@ pub(crate) struct Insert {
 #[derive(Default)]
 pub(crate) struct Rows {
     pub rows: Vec<Row>,
-    /// Whether more may follow, which were left out for their size.
+    /// Whether more follow, which were left out for their size.
     pub is_cut: bool,
     bytes: usize,
 }
 
 impl Rows {
-    /// Adds a row; `false` when no more fit.
+    /// Adds a row; `false` if it does not fit.
     fn push(&mut self, cells: Vec<Cell>) -> bool {
-        self.bytes += cells.iter().map(Cell::size).sum::<usize>();
-        self.rows.push(Row::new(cells));
         self.is_cut = self.bytes >= RESULT_BYTES;
+        if !self.is_cut {
+            self.bytes += cells.iter().map(Cell::size).sum::<usize>();
+            self.rows.push(Row::new(cells));
+        }
         !self.is_cut
     }
 }
@@ -160,13 +162,16 @@ impl Connection {
         Ok(rows)
     }
 
-    /// The rows of a statement whose result is small, each read by `read`.
+    /// All rows of a statement whose result is small, each read by `read`.
     pub(crate) fn all<T>(
         &mut self,
         sql: Sql,
         mut read: impl FnMut(&mut Row) -> T,
     ) -> Result<Vec<T>, IndexError> {
-        Ok(self.query(sql)?.rows.iter_mut().map(&mut read).collect())
+        match self.query(sql)? {
+            Rows { is_cut: true, .. } => Err(IndexError::TooLarge),
+            Rows { mut rows, .. } => Ok(rows.iter_mut().map(&mut read).collect()),
+        }
     }
 
     pub(crate) fn first(&mut self, sql: Sql) -> Result<Option<Row>, IndexError> {

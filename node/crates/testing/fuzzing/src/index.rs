@@ -138,10 +138,11 @@ pub(crate) fn block(data: &[u8]) {
         let transactions = reader.transactions(&filter, &all)?.items;
         assert_eq!(transactions.len(), count, "each transaction has a row");
         for transaction in transactions {
-            let detail = reader.transaction_detail(&transaction.at.to_string())?;
+            let detail = reader.transaction_detail(&transaction.at.to_string(), None)?;
             serde_json::to_vec(&detail.expect("it is found by its place")).unwrap();
         }
-        serde_json::to_vec(&reader.events(&EventFilter::default(), &all)?).unwrap();
+        serde_json::to_vec(&reader.events(&EventFilter::default(), Period::default(), &all)?)
+            .unwrap();
         for space in reader.all_spaces()? {
             serde_json::to_vec(&reader.keys(&space, &KeyFilter::default(), &all)?).unwrap();
             reader.namespace(space)?;
@@ -194,7 +195,7 @@ pub(crate) fn query(data: &[u8]) {
             answered(reader.keys(&space, &filter, &paging));
             answered(reader.history(&space, &key, period, &paging));
             answered(reader.transactions(&calls, &paging));
-            answered(reader.events(&EventFilter::default(), &paging));
+            answered(reader.events(&EventFilter::default(), Period::default(), &paging));
             answered(reader.blocks(&paging));
             answered(reader.configs(&paging));
             answered(reader.identities(&key, &paging));
