@@ -19,7 +19,7 @@ SUITE_FILE = re.compile(r"e2e/clients/tests/([\w-]+)\.test\.mjs$")
 # The tests on networks that say most about some code. The last row that matches a file counts.
 # Each should take about a minute.
 NETWORK_TESTS = {
-    "cli/crates/console/src/*": ("console-calls", "console-questions"),
+    "cli/crates/console/src/*": ("console-auditor", "console-calls", "console-questions"),
     "cli/crates/console/src/access.rs": ("console-access",),
     "cli/crates/console/src/api/*": ("console-api",),
     "cli/crates/console/src/backup*": ("console-backup",),
@@ -28,7 +28,7 @@ NETWORK_TESTS = {
     "cli/crates/console/src/pages/*": ("console-pages",),
     "cli/crates/console/src/profile*": ("console-profiles",),
     "cli/crates/console/web/*": ("console-pages",),
-    "cli/crates/index/src/*": ("console-api",),
+    "cli/crates/index/src/*": ("console-api", "console-auditor"),
     "cli/crates/lab/src/*": ("learn",),
     "cli/crates/local/src/*": ("local",),
     "cli/crates/wallet/src/*": ("coins",),
@@ -76,6 +76,7 @@ TOOLS = {
     "watching": ("interpreters",),
     "console-access": ("chromium", "postgresql"),
     "console-api": ("postgresql",),
+    "console-auditor": ("chromium", "postgresql"),
     "console-backup": ("postgresql",),
     "console-calls": ("postgresql",),
     "console-faults": ("postgresql",),

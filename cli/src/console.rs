@@ -59,6 +59,9 @@ pub struct ConsoleArgs {
     /// Store the private values of this collection in the index; can be repeated.
     #[arg(long, value_name = "CHAINCODE/COLLECTION")]
     collection: Vec<String>,
+    /// The organization's record of issued certificates. A network of `weft up` has its own.
+    #[arg(long, value_name = "FILE", env = "WEFT_CONSOLE_ISSUED")]
+    issued: Option<PathBuf>,
     /// Allow no transactions and no webhooks.
     #[arg(long)]
     read_only: bool,
@@ -165,6 +168,7 @@ impl ConsoleArgs {
             .unwrap_or_default();
         settings.listen = self.listen.or(settings.listen);
         settings.metrics_listen = self.metrics_listen.or(settings.metrics_listen);
+        settings.issued = self.issued.or(settings.issued);
         if self.replace_other_ledger {
             settings.replace_other_ledger = Some(true);
         }
@@ -190,6 +194,7 @@ impl ConsoleArgs {
             None => {
                 let network = local::Network::open(dir, self.org.as_deref())?;
                 owner.identity = Some(network.add_users(&mut settings, self.user)?);
+                settings.issued.get_or_insert_with(|| network.issued());
                 let database = network.database();
                 layout = Some(network.layout().clone());
                 (network.into_source(), database)

@@ -10,6 +10,7 @@ use weft_local::directory::layout::Layout;
 use weft_local::network::connection::UserEntry;
 use weft_local::nodes::{self, HOST};
 use weft_model::console::{Identity, KeyPair, Settings};
+use weft_model::pki::Register;
 use weft_model::{NodeKind, Organization};
 
 use crate::answer::CommandError;
@@ -46,6 +47,10 @@ impl Network {
     /// One index for each organization: they may have different channels and private data.
     pub(super) fn database(&self) -> PathBuf {
         self.layout.organization(&self.organization.name).join(CONSOLE_INDEX)
+    }
+
+    pub(super) fn issued(&self) -> PathBuf {
+        self.layout.organization(&self.organization.name).join(Register::FILE)
     }
 
     /// Makes the organization's users known by their names, and returns the one who signs the owner's

@@ -203,6 +203,8 @@ test('the pages', NEEDS_BROWSER, async (context) => {
         const changed = card('What this version changed');
         await shows('/Channel/Orderer/BatchSize.maxMessageCount', changed);
         assert.deepEqual(await lines(changed.locator('del, ins')), ['500', '123']);
+        assert.match(await card('History').locator('td.fill').first().innerText(), /123/);
+        await shows('Fingerprint', card('Member organizations'));
     });
 
     await context.test('who has not signed the pending change?', async () => {
@@ -277,7 +279,7 @@ test('the pages', NEEDS_BROWSER, async (context) => {
             await changed.filter({ hasText: 'Serial number' }).first().innerText(),
             /^Revoked\s+eve@org1/,
         );
-        await go('Identities');
+        await go('People');
         const revoked = main.locator('tbody tr', { hasText: 'Revoked' });
         await revoked.waitFor();
         assert.deepEqual(await lines(revoked.getByRole('link', { name: '@' })), ['eve@org1']);
@@ -354,7 +356,7 @@ test('the pages', NEEDS_BROWSER, async (context) => {
             assert.deepEqual(await buttons('customs'), []);
             assert.deepEqual(await buttons('asset?function=DeleteAsset'), []);
             assert.deepEqual(await buttons('asset?function=ReadAsset'), ['Query']);
-            assert.deepEqual(await buttons('asset'), ['Query', 'Submit a transaction']);
+            assert.deepEqual(await buttons('asset'), ['Query', 'Dry run', 'Submit a transaction']);
             assert.deepEqual(await lines(page.locator('#call .primary')), ['Query']);
             assert.deepEqual(await lines(page.locator('#call nav code')), [
                 'ReadAsset',
@@ -416,7 +418,12 @@ test('the pages', NEEDS_BROWSER, async (context) => {
         await press('Create');
         const secret = await main.locator('#secret').innerText();
         await shows('Stopped', hook('erp'));
-        assert.match(await fact(hook('erp'), 'Last failure').innerText(), /410/);
+        assert.match(await fact(hook('erp'), 'Last failure').innerText(), /^20\d\d-.*410/);
+        assert.ok((await lines(main.locator('option'))).includes('invoices'), 'it has no state');
+        const [stopped] = (await api.get('/webhooks')).items;
+        const resumed = await api.get(`/webhooks/${stopped.id}/resume`, {}, { method: 'POST' });
+        assert.ok(resumed.isRetrying);
+        await until('it stops again', async () => (await api.get('/webhooks')).items[0].isStopped);
         await picture('webhook-created');
         await page.reload();
         assert.doesNotMatch(await page.content(), /whsec_/);
@@ -512,7 +519,7 @@ test('the pages', NEEDS_BROWSER, async (context) => {
         await page.evaluate((text) => navigator.clipboard.writeText(text), value);
         await page.keyboard.press('ControlOrMeta+V');
         await main.getByLabel('key').press('Enter');
-        await heading('The contract answered');
+        await heading('Dry run');
         assert.equal(await answer(SUBMIT), 'Committed');
         assert.equal(await stored('lines'), value);
     });
@@ -581,6 +588,8 @@ test('the pages', NEEDS_BROWSER, async (context) => {
         identity: `${home}/identities/${eve.id}`,
         audit: `${home}/audit`,
         search: `${home}/search?q=ad`,
+        deletions: `${home}/deletions?chaincode=asset`,
+        past: `${home}/state?at=${block}`,
         empty: `${home}/state?prefix=none`,
         problem: `${home}/blocks/9999`,
         login: '/login',

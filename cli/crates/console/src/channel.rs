@@ -1,13 +1,15 @@
 //! What the tasks of one channel and its requests share.
 
+use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use lru::LruCache;
 use parking_lot::Mutex;
 use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::sync::{Notify, watch};
-use weft_api::ProposalStatus;
+use weft_converge::review::Review;
 use weft_crypto::Certificate;
 use weft_plan::verdict::Verdict;
 use weft_types::ChannelId;
@@ -23,10 +25,13 @@ const HEIGHT_LIFETIME: Duration = Duration::from_secs(30);
 /// The open proposals that a peer knows.
 #[derive(Clone)]
 pub(crate) struct KnownProposals {
-    pub open: Vec<ProposalStatus>,
+    pub open: Vec<Review>,
     /// MSP ids of the organizations whose proposals and decisions may be missing.
     pub unheard: Vec<String>,
 }
+
+/// How many summaries of config versions are kept.
+const SUMMARIES: NonZeroUsize = NonZeroUsize::new(1000).unwrap();
 
 /// A channel that the console follows.
 pub(crate) struct Channel {
@@ -52,6 +57,8 @@ pub(crate) struct Channel {
     pub is_other_ledger: watch::Sender<bool>,
     /// Counts the times that the index was replaced by that of another ledger.
     pub ledger_changes: watch::Sender<u64>,
+    /// The summaries of config versions, by `ledger_changes` and block.
+    pub summaries: Mutex<LruCache<(u64, u64), Vec<String>>>,
     /// The greatest height that was noted lately, and when.
     ledger_height: Mutex<Option<(u64, Instant)>>,
 }
@@ -130,6 +137,7 @@ impl Channel {
             failure: Mutex::default(),
             survey: watch::Sender::new(None),
             viewed: Notify::new(),
+            summaries: Mutex::new(LruCache::new(SUMMARIES)),
             proposals: watch::Sender::new(None),
             contracts: watch::Sender::new(None),
             contract_ran: Notify::new(),

@@ -98,6 +98,10 @@ impl Failure {
     }
 }
 
+fn dated(failure: &str) -> String {
+    format!("{}: {failure}", now())
+}
+
 impl Sender {
     /// Ends when the receiver wants no more.
     async fn run(self) {
@@ -105,6 +109,7 @@ impl Sender {
         let mut feed =
             Feed::new(self.app.index.clone(), &self.channel, self.hook.events.clone(), checkpoint);
         let mut stored_failure = self.hook.failure.clone();
+        let mut is_retrying = self.hook.is_retrying;
         loop {
             if *self.channel.is_other_ledger.borrow() {
                 stored_failure = Some("the peers have another ledger than the index".to_owned());
@@ -125,9 +130,10 @@ impl Sender {
                 Ok(Err(gap @ FeedError::Gap(_))) => (checkpoint, Some(gap.to_string())),
                 Err(_) => (feed.passed().unwrap_or(checkpoint), None),
             };
-            if (next, &failure) != (checkpoint, &stored_failure) {
+            if is_retrying || (next, &failure) != (checkpoint, &stored_failure) {
                 self.store(next, failure.clone()).await;
             }
+            is_retrying = false;
             checkpoint = next;
             stored_failure = failure;
             if stored_failure.is_some() {
@@ -176,6 +182,7 @@ impl Sender {
     /// Whether the database has taken it.
     async fn stop(&self, reason: String) -> bool {
         let id = self.hook.id.clone();
+        let reason = dated(&reason);
         self.app.index.record(move |records| records.stop_webhook(&id, Some(&reason))).await.is_ok()
     }
 
@@ -206,6 +213,7 @@ impl Sender {
     /// restart.
     async fn store(&self, next: Position, failure: Option<String>) -> bool {
         let id = self.hook.id.clone();
+        let failure = failure.as_deref().map(dated);
         let stored = self
             .app
             .index

@@ -35,6 +35,7 @@ fn paths(settings: &mut Settings) -> Vec<&mut PathBuf> {
     let mut optional = vec![
         &mut settings.profile,
         &mut settings.pending_updates,
+        &mut settings.issued,
         &mut settings.database.path,
         &mut settings.database.url_file,
         &mut settings.database.ca,

@@ -164,9 +164,10 @@ impl Problem {
 impl From<IndexError> for Problem {
     fn from(error: IndexError) -> Self {
         match error {
-            IndexError::Cursor | IndexError::Selector(_) | IndexError::QueryOption { .. } => {
-                Self::bad_request(report(&error))
-            }
+            IndexError::Cursor
+            | IndexError::Selector(_)
+            | IndexError::TooManyCertificates { .. }
+            | IndexError::QueryOption { .. } => Self::bad_request(report(&error)),
             IndexError::Sqlite(_) | IndexError::Postgres(_) => {
                 tracing::warn!(error = report(&error), "a query failed");
                 let detail = "the database failed, or the query took too long; the console's log has the cause";

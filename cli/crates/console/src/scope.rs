@@ -114,6 +114,11 @@ impl Scope {
             .map_err(|error| Problem::bad_request(format!("parameter {error}")))
     }
 
+    /// The value of a parameter.
+    pub(crate) fn get(&self, name: &str) -> Option<&str> {
+        self.parameters.iter().find(|(other, _)| other == name).map(|(_, value)| value.as_str())
+    }
+
     /// Gives a parameter a value.
     pub(crate) fn set(&mut self, name: &str, value: impl ToString) {
         self.take(name);

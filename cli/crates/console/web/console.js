@@ -99,6 +99,15 @@ if (document.querySelector('[data-once]')) {
     history.replaceState(null, '', location.href);
 }
 
+// A browser stores no answer to a form. Back leads to the empty form instead of an error.
+if (document.body.hasAttribute('data-posted')) {
+    const forgetPost = () => history.replaceState(null, '', location.href);
+    for (const link of document.querySelectorAll('a:not([target])')) {
+        link.addEventListener('click', forgetPost);
+    }
+    document.querySelector('form[role=search]')?.addEventListener('submit', forgetPost);
+}
+
 for (const form of document.querySelectorAll('form[method=post]')) {
     form.addEventListener('input', () => (hasInput = true));
 }

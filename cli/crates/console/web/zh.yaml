@@ -12,10 +12,8 @@ State: 状态
 Contracts: 合约
 Config: 配置
 Certificates: 证书
-Identities: 身份
 Audit log: 审计日志
 Search: 搜索
-Block, transaction, hash, key or identity: 区块、交易、哈希、键或身份
 Live: 实时更新
 Paused: 已暂停
 Not connected: 连接已断开
@@ -170,8 +168,6 @@ Contract: 合约
 Arguments: 参数
 Response: 返回值
 Event: 事件
-Some reads or writes are left out: 部分读写未显示
-The SQL index has all of them.: SQL 索引中有完整记录。
 Writes: 写入
 Reads: 读取
 New: 新建
@@ -183,7 +179,6 @@ Did not exist: 当时不存在
 A range: 范围
 The same value was written again.: 再次写入了相同的值。
 Binary data, shown in base64.: 二进制数据，以 base64 显示。
-Only the beginning is shown; the API has the whole value.: 仅显示开头部分，完整的值可通过 API 获取。
 Approval of {name} {version}: 批准 {name} {version}
 Commit of {name} {version}: 提交 {name} {version}
 First config: 初始配置
@@ -389,16 +384,12 @@ Consenter: 共识节点
 Node: 节点
 Console: 控制台
 Identity: 身份
-Everybody who has created, endorsed or signed something on this channel.: 在此通道上发起、背书或签名过的所有身份。
 Name starts with: 名称的前缀
 Units: 组织单位
 First block: 首次出现的区块
-No identities: 没有身份
 Names are compared with their case.: 名称区分大小写。
 Organization: 组织
 Serial number: 序列号
-Certificate: 证书
-This identity has only endorsed or signed.: 此身份只做过背书或签名。
 Issued for: 签发的有效期
 Issued by {name}: 由 {name} 签发
 Revoked: 已吊销
@@ -409,7 +400,6 @@ Not trusted: 不受信任
 Its CA, {name}, is revoked.: 其 CA（{name}）已被吊销。
 The channel accepts nothing new from this certificate. Its earlier transactions stay as they are.: 通道不再接受此证书的新请求。此前的交易保持不变。
 The config update of block {block}: 区块 {block} 的配置更新
-Serial numbers that the index has not seen, such as those of TLS certificates: 索引中未出现过的序列号（如 TLS 证书的序列号）
 
 # Events and webhooks
 What contracts have announced in valid transactions.: 合约在有效交易中发出的事件。
@@ -455,4 +445,63 @@ Done: 完成
 No entries: 没有记录
 Nothing has been submitted through this console.: 尚未通过此控制台提交任何内容。
 Nothing found: 没有找到结果
-Enter a block's number or hash, or the start of a transaction id, a key or a name. To search values, use a selector on the State page.: 请输入区块号或区块哈希，或者交易 ID、键、名称的开头。要按值搜索，请在“状态”页使用选择器。
+"Until includes the day of a date, and leaves out the moment of a time. Times are by the clocks of those who made the transactions.": "“截止”若为日期则包含当天，若为时刻则不含该时刻。时间以交易创建者的时钟为准。"
+"The list goes on.": "后面还有更多。"
+"This is the last page.": "这是最后一页。"
+"Previous page": "上一页"
+"Show long text in full": "完整显示长文本"
+"Shorten long text": "缩短长文本"
+"It would not have changed the value.": "它不会改变这个值。"
+"Only the beginning is shown.": "只显示了开头。"
+"Only the first values are shown.": "只显示了前面的值。"
+"Being revoked": "正在吊销"
+"Kept for {count} blocks": "保留 {count} 个区块"
+"{count} of these:": "其中 {count} 个："
+"People": "人员"
+"Block, transaction, hash, key or person": "区块、交易、哈希、键或人员"
+"You cannot submit transactions here.": "您不能在这里提交交易。"
+"Read-only": "只读"
+"It is not known which transaction won.": "无法确定哪笔交易胜出。"
+"The first transaction with this id": "第一笔使用此 ID 的交易"
+"by its creator's clock": "以创建者的时钟为准"
+"Its reads and writes have several pages": "它的读写记录分为多页"
+"Each value is compared with the one that this transaction read, if it read one.": "每个值都与这笔交易读到的值比较（如果它读过）。"
+"Only those of one certificate of": "仅限此人的一张证书："
+"Changes of webhooks": "Webhook 的变更"
+"when the console saw it arrive, or else by its newest transaction": "控制台收到它的时间，否则以其中最新的交易为准"
+"Replaced and expired certificates of people are under People.": "人员已被替换或已过期的证书见“人员”页。"
+"may be renewed": "可能已续期"
+"Certificates that have signed nothing on this channel, so that only their organization knows whose they are": "未在此通道签过名的证书，只有其组织知道持有者"
+"Fingerprint": "指纹"
+"Only the updates that {name} has signed.": "仅限 {name} 签过名的更新。"
+"Afterwards": "变更之后"
+"Before you approve": "批准之前请注意"
+"There are further kinds of composite keys. They are under All keys.": "还有其他类型的组合键，可在“全部键”中查看。"
+"Deletions": "删除记录"
+"As of block or date": "截至区块或日期"
+"The state after block {number}": "区块 {number} 之后的状态"
+"Keys that valid transactions have deleted or purged. A key may have been written again since.": "被有效交易删除或清除的键。此后键可能又被写入。"
+"No deletions": "没有删除记录"
+"Users and nodes, each once, however often their certificates were renewed.": "用户和节点，无论证书续期多少次，都只列出一次。"
+"Attributes": "属性"
+"Known from": "信息来源"
+"Has not signed since its certificate expired": "证书过期后未再签名"
+"Issued certificates": "证书签发记录"
+"Ledger only": "仅账本"
+"No people": "没有人员"
+"Only what the ledger shows is known": "只知道账本上显示的内容"
+"The console has no record of the certificates that {organization} has issued under this name. There may be others, which have signed nothing on this channel.": "控制台没有 {organization} 以此名称签发证书的记录。可能还有未在此通道签过名的其他证书。"
+"Not used here": "未在此使用"
+"None of these certificates has created one on this channel.": "这些证书都没有在此通道创建过交易。"
+"Signed config updates": "签过名的配置更新"
+"Some composite keys were not searched": "部分组合键未被搜索"
+"There are more than 1,000 kinds of them.": "组合键类型超过 1,000 种。"
+"Enter a block's number, a serial number, or the start of a hash, a transaction id, a key or a name. To search values, use a selector on the State page.": "请输入区块号、序列号，或哈希、交易 ID、键或名称的开头。要搜索值，请在“状态”页使用选择器。"
+"Trying again": "正在重试"
+"Dry run": "试运行"
+"Nothing was submitted. A transaction would now make the writes below.": "没有提交任何内容。现在提交交易将产生以下写入。"
+"required": "必填"
+"The OpenAPI document has the further fields.": "其余字段见 OpenAPI 文档。"
+"A revocation list has this serial number.": "吊销列表中有这个序列号。"
+"A deleted key is found only if you enter all of it.": "已删除的键只有完整输入才能找到。"
+"Correct the filters above.": "请修改上面的筛选条件。"

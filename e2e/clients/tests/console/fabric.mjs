@@ -21,6 +21,7 @@ import {
     startPeer,
 } from '../growth/network.mjs';
 import { testApi } from './api.mjs';
+import { fill, stepsContract, testAuditor } from './auditor.mjs';
 import { postgres, sqlite } from './databases.mjs';
 import { asset, nodeContract, Workplace } from './harness.mjs';
 
@@ -51,7 +52,7 @@ async function startOn(peer, database, settings) {
 
 scenario('the console on peers of Fabric', async (check, context) => {
     context.after(() => workplace.stopConsoles());
-    const chaincodes = [asset(), nodeContract()].map((one) => ({
+    const chaincodes = [asset(), nodeContract(), stepsContract()].map((one) => ({
         ...one,
         spec: { ...one.spec, channelRef: CHANNEL },
     }));
@@ -68,7 +69,7 @@ scenario('the console on peers of Fabric', async (check, context) => {
     );
     context.after(() => client.close());
     const contracts = Object.fromEntries(
-        ['asset', 'nodejs'].map((name) => [name, network.contract(name, { client })]),
+        ['asset', 'nodejs', 'steps'].map((name) => [name, network.contract(name, { client })]),
     );
     await until('it endorses', () => commit(contracts.asset, 'InitLedger'));
 
@@ -80,6 +81,11 @@ scenario('the console on peers of Fabric', async (check, context) => {
         );
         await database.close();
     }
+
+    await context.test('for an auditor', async (inner) => {
+        const filled = await fill(contracts.steps);
+        await testAuditor(inner, await startOn(peer, workplace.file('auditor.db')), filled);
+    });
 
     await check('after a join by a snapshot', async () => {
         const block = await height(peer.address);

@@ -111,6 +111,16 @@ async function pagesOf({ api, height }) {
         certificates: () => '/certificates',
         identities: () => '/identities',
         identity: (one) => `/identities/${one.creator.id}`,
+        'transactions of a person': (one) =>
+            `/transactions?creator=${one.creator.name}&cursor=${one.block}.0`,
+        'events of one minute': (one) =>
+            `/events?from=${one.time}&until=${new Date(Date.parse(one.time) + 60_000).toISOString()}`,
+        deletions: () => '/deletions?chaincode=asset',
+        'deletions that match nothing': () => '/deletions?chaincode=asset&prefix=none',
+        'state after a block': (one) => `/state?${query({ at: one.block })}`,
+        'state at a time': (one) => `/state?${query({ at: one.time, type: 'blob' })}`,
+        'search, further keys': (one) =>
+            `/search?kind=keys&q=${one.key.parts?.[1].slice(0, -2) ?? 'a'}`,
         audit: () => '/audit',
         'search, transaction': (one) => `/search?q=${one.id.slice(0, 12)}`,
         'search, hash': (one) => `/search?q=${one.hash}`,

@@ -16,8 +16,8 @@ use axum::Router;
 use self::routes::{Change, Routes};
 use crate::app::App;
 use crate::operations::{
-    calls, certificates, config, contracts, explanation, identities, ledger, metadata, overview,
-    pending, proof, proposals, search, state, webhooks,
+    calls, certificates, config, contracts, dry_run, explanation, identities, ledger, metadata,
+    overview, pending, people, proof, proposals, search, state, webhooks,
 };
 
 pub(crate) use self::streams::heights;
@@ -88,7 +88,16 @@ fn table() -> Routes {
     routes.get("/keys", "listKeys", "Keys and values, by prefix or by selector", state::keys);
     routes.get("/key", "getKey", "The current value of a key", state::key);
     routes.get("/history", "getHistory", "The changes of a key, newest first", state::history);
+    routes.get("/deletions", "listDeletions", "Deletes and purges, newest first", state::deletions);
 
+    routes.get("/people", "listPeople", "People, by name", people::people);
+    routes.get("/person", "getPerson", "A person", people::person);
+    routes.get(
+        "/person/certificates",
+        "listPersonCertificates",
+        "A person's certificates, the last to expire first",
+        people::certificates,
+    );
     routes.get("/identities", "listIdentities", "Identities, by name", identities::identities);
     routes.get("/identities/{identity}", "getIdentity", "An identity", identities::identity);
     routes.get(
@@ -159,6 +168,12 @@ fn table() -> Routes {
         "queryFunction",
         "The same with named arguments",
         calls::query_typed,
+    );
+    routes.post(
+        "/contracts/{chaincode}/dry-run",
+        "dryRun",
+        "What a submit would write, without a transaction",
+        dry_run::dry_run,
     );
     routes.post(
         "/contracts/{chaincode}/submit",

@@ -17,6 +17,7 @@ use weft_index::read::Page;
 
 use super::document::{self, Document, JSON, ROOT};
 use crate::app::App;
+use crate::operations::audit;
 use crate::operations::calls::IDEMPOTENCY_KEY;
 use crate::operations::overview;
 use crate::operations::parameters::Answer;
@@ -107,8 +108,14 @@ impl Routes {
                 false => problem,
             })?;
             let read = read_body(&scope, body).and_then(|body| Ok((body, scope.parse()?)));
-            let (body, parameters) =
-                read.map_err(|problem| if is_submit { problem.not_done() } else { problem })?;
+            let (body, parameters) = match read {
+                Err(problem) if is_submit => {
+                    let names =
+                        ["chaincode", "function"].map(|name| scope.get(name).unwrap_or_default());
+                    return Err(audit::log_unread(&scope, names, problem).await);
+                }
+                read => read?,
+            };
             run(scope, parameters, body).await.map(Json)
         };
         let body = document::body(self.document.input::<B>());

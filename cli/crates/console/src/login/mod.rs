@@ -10,7 +10,7 @@ use axum::extract::rejection::FormRejection;
 use axum::extract::{Form, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{AppendHeaders, IntoResponse as _, Redirect, Response};
-use axum::routing::{get, post};
+use axum::routing::get;
 use axum::{Extension, Router};
 use serde::Deserialize;
 use serde_json::json;
@@ -30,8 +30,9 @@ const LOGIN_TIME: Duration = Duration::from_secs(600);
 const WITHOUT_GROUPS: &str = ".plain";
 
 pub(crate) fn router(provider: Option<Provider>) -> Router<Arc<App>> {
-    let router =
-        Router::new().route("/login", get(show).post(by_token)).route("/logout", post(log_out));
+    let router = Router::new()
+        .route("/login", get(show).post(by_token))
+        .route("/logout", get(async || Redirect::to("/")).post(log_out));
     let Some(provider) = provider else { return router };
     let by_provider =
         Router::new().route("/login/oidc", get(begin)).route(oidc::CALLBACK, get(finish));
@@ -46,12 +47,24 @@ struct Fields {
     csrf: String,
 }
 
-/// Only a console without a login takes a token in a URL: it lasts as long as the process.
-async fn show(State(app): State<Arc<App>>, frame: Frame) -> Answer<Response> {
-    match frame.parameter("token").filter(|_| !app.settings.has_login()) {
-        Some(token) => open(&app, &frame, token, "/").await,
-        None => Ok(form(&app, &frame, frame.parameter("back").unwrap_or("/"), false)),
+/// Only a console without a login takes a token in a URL: it lasts as long as the process. That link names
+/// no page, so the browser keeps the one that was asked for.
+async fn show(State(app): State<Arc<App>>, headers: HeaderMap, frame: Frame) -> Answer<Response> {
+    let back = frame.parameter("back").unwrap_or("/");
+    if app.settings.has_login() {
+        return Ok(form(&app, &frame, back, false));
     }
+    let name = app.sessions.login_cookie();
+    let (kept, response) = match frame.parameter("token") {
+        Some(token) => {
+            let asked = cookie(&headers, &name)
+                .and_then(|it| String::from_utf8(hex::decode(it).ok()?).ok());
+            ("", open(&app, &frame, token, asked.as_deref().unwrap_or(back)).await?)
+        }
+        None => (back, form(&app, &frame, back, false)),
+    };
+    let kept = app.sessions.set_cookie(&name, &hex::encode(kept), LOGIN_TIME);
+    Ok((AppendHeaders([(header::SET_COOKIE, kept)]), response).into_response())
 }
 
 async fn by_token(

@@ -53,6 +53,15 @@ pub(super) async fn log_failure(
     }
 }
 
+/// Records a submit that was refused before its call could be read. `function` is empty if it is unknown.
+pub(crate) async fn log_unread(
+    scope: &Scope,
+    [chaincode, function]: [&str; 2],
+    problem: Problem,
+) -> Problem {
+    log_failure(scope, None, &Call::new(chaincode, function, [""; 0]), problem).await
+}
+
 /// A contract's message for the audit log, without the transient data that it may quote.
 fn reason(message: &str, call: &Call) -> String {
     let mut secrets = Vec::new();

@@ -119,7 +119,10 @@ async fn transact(scope: Scope, chaincode: String, input: Input) -> Answer<Recei
 
 async fn commit(scope: &Scope, chaincode: String, input: Input) -> Answer<Receipt> {
     let request = Request { chaincode, input };
-    let key = Key::of(scope)?;
+    let key = match Key::of(scope) {
+        Ok(key) => key,
+        Err(problem) => return Err(audit::log_unread(scope, request.names(), problem).await),
+    };
     let actor = match request.caller(scope, ConsolePermission::Submit) {
         Ok(actor) => actor,
         Err(mut problem) => {

@@ -1,18 +1,19 @@
 //! The certificates that a channel depends on, by their expiry.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 
 use bytes::Bytes;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use weft_config::Bundle;
 use weft_crypto::Certificate;
-use weft_index::read::{Identity, Page};
+use weft_index::read::{Expiry, Page};
 use weft_index::{IndexError, Reader, Time};
 
-use super::parameters::Answer;
+use super::issued::Record;
+use super::parameters::{Answer, List, paging};
 use super::revocations::name_of;
-use super::standing::{self, Holder, Judgement, holder};
+use super::standing::{self, Holder, Judgement, Known, holder};
 use crate::app::now;
 use crate::channel::Survey;
 use crate::scope::Scope;
@@ -20,15 +21,8 @@ use crate::scope::Scope;
 const DAY_MS: i64 = 24 * 3600 * 1000;
 /// A certificate is due in its last 30 days, or in the last fifth of a shorter life.
 const DUE_MS: i64 = 30 * DAY_MS;
-/// About so many identities of transactions are on a page.
-const IDENTITIES: usize = 200;
-
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Certificates {
-    /// `next` of the page before.
-    pub cursor: Option<String>,
-}
+/// The certificates on a page, unless a request names another limit.
+const PAGE_LENGTH: usize = 200;
 
 /// What a certificate is for.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
@@ -46,7 +40,7 @@ pub(crate) enum Usage {
     Node,
     /// An identity of the console.
     Console,
-    /// An identity that has created, endorsed or signed something.
+    /// An identity that has signed something, or that the organization has issued.
     Identity,
 }
 
@@ -62,8 +56,8 @@ pub(crate) struct Lifetime {
     pub usage: Usage,
     /// Its serial number, hexadecimal.
     pub serial: String,
-    /// When it becomes valid.
-    pub not_before: Time,
+    /// When it becomes valid; `null` if only the record of issued certificates has it.
+    pub not_before: Option<Time>,
     /// When it expires.
     pub not_after: Time,
     /// Whole days until then; `null` once it has expired.
@@ -72,102 +66,144 @@ pub(crate) struct Lifetime {
     pub is_due: bool,
     /// The id of its identity in the index.
     pub identity: Option<String>,
+    /// Whether only the ledger has it, so that its holder may have a newer one.
+    pub may_be_renewed: bool,
     #[serde(flatten)]
     pub judgement: Judgement,
 }
 
 /// A certificate before it is judged.
-struct Found {
+struct Found<'a> {
     usage: Usage,
-    holder: Holder,
-    identity: Option<String>,
+    name: String,
+    msp_id: String,
+    serial: String,
+    not_before: Option<Time>,
+    not_after: Time,
+    is_only_on_ledger: bool,
+    known: Known<'a>,
 }
 
 impl Lifetime {
-    fn new(Found { usage, holder, identity }: Found, judgement: Judgement) -> Self {
-        let certificate = &holder.certificate;
-        let not_before = Time::from(certificate.not_before());
-        let not_after = Time::from(certificate.not_after());
+    fn new(found: Found<'_>, judgement: Judgement) -> Self {
+        let Found { usage, name, msp_id, serial, not_before, not_after, .. } = found;
         let left = not_after.millis() - now().millis();
+        let life = not_before.map(|start| not_after.millis() - start.millis());
         Self {
-            name: name_of(certificate),
-            msp_id: holder.msp_id,
+            name,
+            msp_id,
             usage,
-            serial: hex::encode(certificate.serial()),
+            serial,
             not_before,
             not_after,
             days_left: (left >= 0).then_some((left / DAY_MS).unsigned_abs()),
-            is_due: left < DUE_MS.min((not_after.millis() - not_before.millis()) / 5),
-            identity,
+            is_due: left < life.map_or(0, |life| DUE_MS.min(life / 5)),
+            identity: None,
+            may_be_renewed: found.is_only_on_ledger,
             judgement,
         }
     }
 }
 
-impl Found {
+impl Found<'_> {
     fn new(usage: Usage, msp_id: &str, certificate: Certificate) -> Self {
-        let is_identity = matches!(usage, Usage::Admin | Usage::Console);
-        let holder = Holder { msp_id: msp_id.to_owned(), certificate, is_identity };
-        Self { usage, holder, identity: None }
+        let is_identity = matches!(usage, Usage::Admin | Usage::Console | Usage::Identity);
+        Self {
+            usage,
+            name: name_of(&certificate),
+            msp_id: msp_id.to_owned(),
+            serial: hex::encode(certificate.serial()),
+            not_before: Some(certificate.not_before().into()),
+            not_after: certificate.not_after().into(),
+            is_only_on_ledger: false,
+            known: Known::Seen(Holder { msp_id: msp_id.to_owned(), certificate, is_identity }),
+        }
     }
 
-    fn of_identity(identity: Identity) -> Option<Self> {
-        let holder = holder(&identity)?;
-        Some(Self { usage: Usage::Identity, holder, identity: Some(identity.signer.id) })
+    fn place(&self) -> Expiry {
+        Expiry::new(self.not_after, &self.serial, &self.msp_id)
     }
 }
 
-/// A page has the certificates that expire from its cursor on, and before the next one.
-pub(crate) async fn certificates(scope: Scope, wanted: Certificates) -> Answer<Page<Lifetime>> {
-    let cursor = wanted.cursor.map(|text| text.parse().or(Err(IndexError::Cursor))).transpose()?;
-    let from = cursor.map(Time::from_millis);
-    let since = from.unwrap_or_else(|| Time::from_millis(now().millis() - DUE_MS));
+/// It leaves out a certificate that is known to be replaced. So it does with one that has expired and is
+/// known only from the ledger, which shows no renewal until its holder signs again.
+pub(crate) async fn certificates(scope: Scope, wanted: List) -> Answer<Page<Lifetime>> {
+    let mut paging = paging(wanted.limit, wanted.cursor);
+    paging.limit = wanted.limit.map_or(PAGE_LENGTH, |_| paging.limit);
+    let after = Expiry::before(&paging)?;
     let running = of_running(&scope);
     let survey = scope.channel.survey();
+    let record = Record::read(&scope).await;
     let list = move |reader: &mut Reader<'_>| {
-        let (identities, next) = expiring(reader, since)?;
-        let mut all: Vec<_> = identities.into_iter().filter_map(Found::of_identity).collect();
-        all.extend(running);
-        let mut items = with_config(reader, &survey, all)?;
-        items.retain(|one| {
-            Some(one.not_after) >= from && next.is_none_or(|end| one.not_after < end)
+        let mut known = with_config(reader, running)?;
+        known.extend(of_record(&record));
+        known.retain(|one| Some(one.place()) > after);
+        let Page { items, next } = reader.expiring(now(), &paging)?;
+        let seen = items.iter().filter_map(holder).map(|it| Found {
+            is_only_on_ledger: true,
+            ..Found::new(Usage::Identity, &it.msp_id, it.certificate)
         });
-        Ok(Page { items, next: next.map(|time| time.millis().to_string()) })
+        let seen = Page { items: seen.collect(), next };
+        let Page { mut items, next } =
+            Page::whole(known).merge(seen, paging.limit, Found::place, |it| it.place().cursor());
+        let newest = record.newest();
+        items.retain(|one| {
+            let later = newest.get(one.name.as_str()).filter(|_| one.msp_id == record.msp_id());
+            !one.is_only_on_ledger
+                || later.is_none_or(|it| Time::from(it.not_after()) < one.not_after)
+        });
+        let mut items = judged(reader, (&survey, &record), items)?;
+        add_identities(reader, &mut items)?;
+        Ok(Page { items, next })
     };
     let (page, gaps) = scope.read(|reader| reader.with_gaps(None, list)).await?;
     scope.allow_gap(gaps.first().copied())?;
     Ok(page)
 }
 
-/// The first identities to expire from a time on, and the expiry with which the next ones begin.
-fn expiring(
-    reader: &mut Reader<'_>,
-    since: Time,
-) -> Result<(Vec<Identity>, Option<Time>), IndexError> {
-    let mut limit = IDENTITIES;
-    loop {
-        let mut found = reader.expiring(since, limit + 1)?;
-        let Some(next) = found.get(limit).map(|one| one.not_after) else {
-            return Ok((found, None));
-        };
-        found.retain(|one| one.not_after < next);
-        if !found.is_empty() {
-            return Ok((found, next));
-        }
-        // Those that expire in the same second stay on one page.
-        limit *= 2;
+/// Each name's last certificate, unless that expired long ago.
+fn of_record(record: &Record) -> impl Iterator<Item = Found<'_>> {
+    let all = record.newest().into_values().map(|entry| Found {
+        usage: Usage::Identity,
+        name: entry.name().to_owned(),
+        msp_id: record.msp_id().to_owned(),
+        serial: entry.serial.clone(),
+        not_before: None,
+        not_after: entry.not_after().into(),
+        is_only_on_ledger: false,
+        known: Known::Recorded(entry),
+    });
+    all.filter(|one| one.not_after.millis() >= now().millis() - DUE_MS)
+}
+
+/// Adds what the ledger knows of these certificates.
+fn add_identities(reader: &mut Reader<'_>, all: &mut [Lifetime]) -> Result<(), IndexError> {
+    let serials: Vec<String> = all.iter().map(|one| one.serial.clone()).collect();
+    let identities = reader.identities_with(&serials)?;
+    let identities: BTreeMap<Expiry, _> = identities.iter().map(|it| (it.expiry(), it)).collect();
+    for one in all {
+        let place = Expiry::new(one.not_after, &one.serial, &one.msp_id);
+        let Some(identity) = identities.get(&place) else { continue };
+        one.identity = Some(identity.signer.id.clone());
+        one.not_before = one.not_before.or(identity.not_before);
     }
+    Ok(())
 }
 
 /// The certificates of the config, of the nodes and of the console, by whatever the index has.
 pub(super) async fn of_network(scope: &Scope) -> Answer<Vec<Lifetime>> {
     let running = of_running(scope);
     let survey = scope.channel.survey();
-    scope.read_unchecked(move |reader| with_config(reader, &survey, running)).await
+    let list = move |reader: &mut Reader<'_>| {
+        let mut all = with_config(reader, running)?;
+        all.sort_by_cached_key(Found::place);
+        judged(reader, (&survey, &Record::default()), all)
+    };
+    scope.read_unchecked(list).await
 }
 
 /// Those of the nodes and of the console.
-fn of_running(scope: &Scope) -> Vec<Found> {
+fn of_running(scope: &Scope) -> Vec<Found<'static>> {
     let mut all = Vec::new();
     for node in &scope.channel.survey().nodes {
         let served = node.certificate.clone();
@@ -180,27 +216,27 @@ fn of_running(scope: &Scope) -> Vec<Found> {
     all
 }
 
-/// Adds those of the config, and judges all.
-fn with_config(
+/// With those of the config, each certificate once.
+fn with_config<'a>(
     reader: &mut Reader<'_>,
-    survey: &Survey,
-    mut all: Vec<Found>,
-) -> Result<Vec<Lifetime>, IndexError> {
+    mut all: Vec<Found<'a>>,
+) -> Result<Vec<Found<'a>>, IndexError> {
     all.extend(reader.config_at(u64::MAX)?.iter().flat_map(|(_, bundle)| of_config(bundle)));
-    let judgements = standing::judge(reader, survey, all.iter().map(|found| &found.holder))?;
-    let judged = all.into_iter().zip(judgements).map(|(one, judged)| Lifetime::new(one, judged));
-    Ok(by_expiry(judged.collect()))
-}
-
-/// Each certificate once, the first to expire first.
-fn by_expiry(mut all: Vec<Lifetime>) -> Vec<Lifetime> {
     let mut seen = HashSet::new();
     all.retain(|one| seen.insert((one.serial.clone(), one.name.clone())));
-    all.sort_by(|a, b| (a.not_after, &a.msp_id, &a.name).cmp(&(b.not_after, &b.msp_id, &b.name)));
-    all
+    Ok(all)
 }
 
-fn of_config(bundle: &Bundle) -> Vec<Found> {
+fn judged(
+    reader: &mut Reader<'_>,
+    context: (&Survey, &Record),
+    all: Vec<Found<'_>>,
+) -> Result<Vec<Lifetime>, IndexError> {
+    let judgements = standing::judge(reader, context, all.iter().map(|found| &found.known))?;
+    Ok(all.into_iter().zip(judgements).map(|(one, judged)| Lifetime::new(one, judged)).collect())
+}
+
+fn of_config<'a>(bundle: &Bundle) -> Vec<Found<'a>> {
     let mut all = Vec::new();
     let mut add = |usage: Usage, msp_id: &str, pem: &Bytes| {
         all.extend(

@@ -9,10 +9,15 @@ use weft_config::inspect::{self, GroupView};
 use weft_config::{Bundle, ConsensusState, OrdererConfig};
 use weft_index::read::{ConfigVersion, Gap, Page};
 use weft_index::{IndexError, Reader};
+use weft_model::membership::fingerprint;
+use weft_plan::changes;
 
 use super::difference::{self, Difference};
-use super::parameters::{Answer, List, paging, whole};
+use super::issued::Record;
+use super::parameters::{Answer, Limit, paging};
+use super::people::{self, Creators};
 use super::standing::holder;
+use crate::channel::Channel;
 use crate::problem::Problem;
 use crate::scope::Scope;
 
@@ -30,6 +35,28 @@ pub(crate) struct Between {
     pub from: Option<u64>,
     /// The block of the later config; the current one when absent.
     pub to: Option<u64>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Versions {
+    /// Only those whose update a person of this name has signed.
+    pub signer: Option<String>,
+    /// The MSP id of that person's organization.
+    pub organization: Option<String>,
+    pub limit: Option<Limit>,
+    /// `next` of the page before.
+    pub cursor: Option<String>,
+}
+
+/// A version of a channel's config.
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "ConfigVersion")]
+pub(crate) struct Version {
+    #[serde(flatten)]
+    pub version: ConfigVersion,
+    /// What its update was for, in words; empty if the index lacks the version before.
+    pub summary: Vec<String>,
 }
 
 /// A version of a channel's config.
@@ -56,6 +83,8 @@ pub(crate) struct Config {
 pub(crate) struct Member {
     /// Its MSP id.
     pub msp_id: String,
+    /// The fingerprint of its MSP, as `weft proposal show` prints it.
+    pub fingerprint: String,
     /// `host:port` of its anchor peers.
     pub anchor_peers: Vec<String>,
 }
@@ -87,6 +116,7 @@ pub(crate) async fn config(scope: Scope, AtBlock { block }: AtBlock) -> Answer<C
         bundle.application().into_iter().flat_map(|application| application.orgs.values());
     let members = organizations.map(|member| Member {
         msp_id: member.org.msp_id.to_string(),
+        fingerprint: fingerprint(&member.org.msp),
         anchor_peers: member.anchor_peers.iter().map(|peer| peer.address()).collect(),
     });
     let groups = tree.groups.iter().map(|(name, group)| (format!("/Channel/{name}"), group));
@@ -109,21 +139,57 @@ pub(crate) async fn config(scope: Scope, AtBlock { block }: AtBlock) -> Answer<C
     })
 }
 
-pub(crate) async fn versions(
-    scope: Scope,
-    List { limit, cursor }: List,
-) -> Answer<Page<ConfigVersion>> {
+pub(crate) async fn versions(scope: Scope, wanted: Versions) -> Answer<Page<Version>> {
+    let Versions { signer, organization, limit, cursor } = wanted;
+    if signer.is_none() && organization.is_some() {
+        return Err(Problem::bad_request("parameter organization needs signer"));
+    }
+    let signer = match signer {
+        Some(text) => match people::creators(&scope, text).await? {
+            Creators::Person(name) => Some(name),
+            Creators::Certificate(_) => {
+                return Err(Problem::bad_request("parameter signer: give a name"));
+            }
+        },
+        None => None,
+    };
     let paging = paging(limit, cursor.clone());
+    let channel = scope.channel.clone();
     let list = move |reader: &mut Reader<'_>| {
-        let (page, gaps) = reader.with_gaps(None, |reader| reader.configs(&paging))?;
+        let (Page { items, next }, gaps) = reader.with_gaps(None, |reader| match &signer {
+            Some(name) => reader.configs_signed_by(name, organization.as_deref(), &paging),
+            None => reader.configs(&paging),
+        })?;
+        let items = items.into_iter().map(|version| summarized(reader, &channel, version));
+        let page = Page { items: items.collect::<Result<_, _>>()?, next };
         let mut hiding = Vec::new();
         for gap in gaps {
             hiding.extend(may_hide_config(reader, gap)?.then_some(gap));
         }
         Ok((page, hiding))
     };
-    let place = |version: &ConfigVersion| (version.block, version.block.to_string());
+    let place = |Version { version, .. }: &Version| (version.block, version.block.to_string());
     scope.end_at_gap(scope.read(list).await?, cursor.as_deref(), place)
+}
+
+/// A summary needs two configs, which take long to read, and it never changes.
+fn summarized(
+    reader: &mut Reader<'_>,
+    channel: &Channel,
+    version: ConfigVersion,
+) -> Result<Version, IndexError> {
+    let key = (*channel.ledger_changes.borrow(), version.block);
+    if let Some(summary) = channel.summaries.lock().get(&key).cloned() {
+        return Ok(Version { version, summary });
+    }
+    let before = version.block.checked_sub(1).map(|block| reader.config_at(block)).transpose()?;
+    let before = before.flatten().filter(|(_, before)| before.sequence() + 1 == version.sequence);
+    let Some(((_, before), (_, after))) = before.zip(reader.config_at(version.block)?) else {
+        return Ok(Version { version, summary: Vec::new() });
+    };
+    let summary = changes::purposes(&before, after.config()).lines;
+    channel.summaries.lock().put(key, summary.clone());
+    Ok(Version { version, summary })
 }
 
 /// The configs before and after a gap tell by their sequences how many it has.
@@ -140,6 +206,11 @@ pub(crate) async fn differences(
     scope: Scope,
     Between { from, to }: Between,
 ) -> Answer<Page<Difference>> {
+    // A comparison backwards in time would report every revocation as lifted.
+    let (from, to) = match from.zip(to) {
+        Some((from, to)) => (Some(from.min(to)), Some(from.max(to))),
+        None => (from, to),
+    };
     let (block, after) = bundle_at(&scope, to).await?;
     let limit = from.unwrap_or(block.saturating_sub(1));
     let before = scope.read(move |reader| reader.config_at(limit)).await?.map(|(_, bundle)| bundle);
@@ -151,13 +222,14 @@ pub(crate) async fn differences(
         scope.allow_gap(gaps.into_iter().rfind(|gap| gap.first_block < block))?;
     }
     // The first indexed config has none before it.
-    let Some(before) = before else { return Ok(whole(Vec::new())) };
+    let Some(before) = before else { return Ok(Page::whole(Vec::new())) };
     let trees = [tree_of(&before)?, tree_of(&after)?];
+    let record = Record::read(&scope).await;
     let compare = move |reader: &mut Reader<'_>| {
         let change = difference::Change::new([before, after], trees);
         let known = reader.identities_with(&change.serials())?;
         let known = known.iter().filter_map(|one| Some((one.signer.id.clone(), holder(one)?)));
-        Ok(whole(change.differences(&known.collect::<Vec<_>>())))
+        Ok(Page::whole(change.differences(&known.collect::<Vec<_>>(), &record)))
     };
     scope.read(compare).await
 }

@@ -20,7 +20,7 @@ use weft_protos::peer::{CollectionConfigPackage, collection_config, collection_p
 use weft_validation::lifecycle::layout;
 
 use super::endorsement::describe;
-use super::parameters::{Answer, Nothing, whole};
+use super::parameters::{Answer, Nothing};
 use crate::problem::Problem;
 use crate::running::{ContractAtPeer, Contracts, Running};
 use crate::scope::Scope;
@@ -115,7 +115,7 @@ pub(crate) async fn contracts(scope: Scope, _: Nothing) -> Answer<Page<Contract>
     scope.allow_gap(gaps.first().copied())?;
     names.extend(approved);
     let asked: Vec<_> = names.into_iter().map(|name| find(scope.clone(), name)).collect();
-    Ok(whole(futures::stream::iter(asked).buffered(ASKED_AT_ONCE).try_collect().await?))
+    Ok(Page::whole(futures::stream::iter(asked).buffered(ASKED_AT_ONCE).try_collect().await?))
 }
 
 pub(crate) async fn contract(
@@ -147,7 +147,7 @@ pub(crate) async fn indexes(
             is_complete: status.is_complete,
         }
     });
-    Ok(whole(indexes.collect()))
+    Ok(Page::whole(indexes.collect()))
 }
 
 pub(super) async fn committed(

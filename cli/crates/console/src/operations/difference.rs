@@ -10,9 +10,11 @@ use serde_json::Value;
 use weft_config::inspect::GroupView;
 use weft_config::{Bundle, keys};
 use weft_crypto::Certificate;
+use weft_model::membership::fingerprint;
 use weft_protos::common::ConfigGroup;
 use weft_protos::msp::{FabricMspConfig, FabricOuIdentifier, MspConfig};
 
+use super::issued::Record;
 use super::revocations::{Entry, Revocations, name_of};
 use super::standing::Holder;
 
@@ -43,7 +45,8 @@ pub(crate) struct RevokedCertificate {
     pub msp_id: String,
     /// The CA that issued it; for an unknown certificate, each CA that lists the number.
     pub issuer: String,
-    /// Its common name. A list has none, so it is absent unless the ledger has the certificate.
+    /// Its common name. A list has none, so it is absent unless the ledger or the record of issued
+    /// certificates has the certificate.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     /// The id of its identity in the index.
@@ -66,6 +69,7 @@ struct Differences<'a> {
     change: &'a Change,
     /// Identities with their ids.
     known: &'a [(String, Holder)],
+    record: &'a Record,
     found: Vec<Difference>,
 }
 
@@ -83,9 +87,13 @@ impl Change {
         self.revoked.iter().chain(&self.lifted).map(|entry| hex::encode(&entry.serial)).collect()
     }
 
-    /// `known` gives names to serial numbers.
-    pub(super) fn differences(&self, known: &[(String, Holder)]) -> Vec<Difference> {
-        let mut all = Differences { change: self, known, found: Vec::new() };
+    /// `known` and `record` give names to serial numbers.
+    pub(super) fn differences(
+        &self,
+        known: &[(String, Holder)],
+        record: &Record,
+    ) -> Vec<Difference> {
+        let mut all = Differences { change: self, known, record, found: Vec::new() };
         if let [Some(before), Some(after)] =
             self.bundles.each_ref().map(|bundle| bundle.config().channel_group.as_ref())
         {
@@ -102,6 +110,14 @@ impl Change {
     }
 }
 
+/// A group that is added or removed. An organization is told from another of its name by its fingerprint.
+fn named(name: &str, group: &ConfigGroup) -> String {
+    match group.values.get(keys::MSP).and_then(|msp| definition(&msp.value)) {
+        Some(msp) => format!("{name} (fingerprint {})", fingerprint(&msp)),
+        None => name.to_owned(),
+    }
+}
+
 impl Differences<'_> {
     fn note(&mut self, path: String, before: Option<String>, after: Option<String>) {
         if before != after {
@@ -115,7 +131,14 @@ impl Differences<'_> {
             let path = format!("{path}/{name}");
             match (before.zip(old.groups.get(name)), after.zip(new.groups.get(name))) {
                 (Some(before), Some(after)) => self.of_group(&path, before, after),
-                _ => self.note(path, before.map(|_| name.clone()), after.map(|_| name.clone())),
+                _ => {
+                    let [before, after] = [old, new].map(|parent| parent.groups.get(name));
+                    self.note(
+                        path,
+                        before.map(|it| named(name, it)),
+                        after.map(|it| named(name, it)),
+                    );
+                }
             }
         }
         for (name, [before, after]) in paired(&before.values, &after.values) {
@@ -188,7 +211,11 @@ impl Differences<'_> {
         let mut found: Vec<_> = same.iter().filter_map(named).collect();
         if found.is_empty() {
             let issuers: Vec<_> = same.iter().map(|entry| name_of(&entry.issuer)).collect();
-            found.extend(same.first().map(|entry| unnamed(entry, issuers.join(" or "))));
+            let mut revoked = same.first().map(|entry| unnamed(entry, issuers.join(" / ")));
+            if let Some(RevokedCertificate { msp_id, serial, name, .. }) = &mut revoked {
+                *name = self.record.find(msp_id, serial).map(|entry| entry.name().to_owned());
+            }
+            found.extend(revoked);
         }
         found
     }
@@ -308,7 +335,7 @@ mod tests {
         let bundles = [before, after].map(|network| version(network, 0).1);
         let tree = |one: &Bundle| inspect::view(one.channel_id(), one.config()).channel.unwrap();
         let trees = bundles.each_ref().map(tree);
-        Change::new(bundles, trees).differences(known)
+        Change::new(bundles, trees).differences(known, &Record::default())
     }
 
     #[test]

@@ -39,7 +39,7 @@ pub(super) async fn check(
     Err(Problem::new(Kind::Forbidden, detail))
 }
 
-fn rwset(envelope: &Envelope, suite: Suite) -> Answer<TxRwSet> {
+pub(super) fn rwset(envelope: &Envelope, suite: Suite) -> Answer<TxRwSet> {
     let payload = ParsedPayload::parse(envelope.payload.clone()).map_err(Problem::internal)?;
     let call = ParsedTransaction::parse(suite, &payload).map_err(Problem::internal)?;
     TxRwSet::parse(call.action.results).map_err(Problem::internal)

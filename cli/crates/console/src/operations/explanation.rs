@@ -1,34 +1,35 @@
 //! A transaction with what its bytes do not say in words: the meaning of its code, the contract that
-//! it defined, and the endorsement that it lacked.
+//! it defined, the endorsement that it lacked, and the write into a range that it read.
 
 use std::collections::BTreeMap;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use prost::Message as _;
 use schemars::JsonSchema;
 use serde::Serialize;
-use weft_base::report;
 use weft_client::inspect;
-use weft_index::read::{Space, Transaction, TransactionDetail};
-use weft_index::{Data, IndexError, Position, Reader};
+use weft_index::read::{Conflict, Transaction, TransactionDetail};
+use weft_index::{IndexError, Position, Reader};
+use weft_protos::common::Envelope;
 use weft_protos::lifecycle::{
     ApproveChaincodeDefinitionForMyOrgArgs, CommitChaincodeDefinitionArgs, chaincode_source,
 };
 use weft_protos::names::LIFECYCLE;
-use weft_types::{ParsedEnvelope, ValidationCode};
+use weft_types::{ParsedEnvelope, Signer as _, ValidationCode};
 use weft_validation::lifecycle::Definition;
-use weft_validation::lifecycle::state::{AccessError, ReadState};
 
 use super::contracts::{self, ANSWER_TIMEOUT, Collection};
+use super::disclosure;
 use super::endorsement::{Endorsed, EndorsementFailure, Past};
-use super::ledger::{self, OneTransaction};
+use super::ledger::{self, Accesses};
 use super::parameters::Answer;
 use crate::scope::Scope;
 
 /// The most written keys whose policies are looked up.
 const MAX_KEYS: usize = 1000;
+
+const NOT_SHOWN: &str = "no write in the indexed blocks explains it: blocks may be missing, a private \
+    key may have expired, or the transaction has read too many keys";
 
 /// A transaction with what it read and wrote.
 #[derive(Serialize, JsonSchema)]
@@ -44,6 +45,9 @@ pub(crate) struct Explained {
     /// For `ENDORSEMENT_POLICY_FAILURE`, whose endorsement was missing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub endorsement: Option<EndorsementFailure>,
+    /// Why a conflict has no `conflict`.
+    #[serde(rename = "conflictUnknown", skip_serializing_if = "Option::is_none")]
+    pub conflict_unknown: Option<String>,
 }
 
 /// What a transaction does with a definition.
@@ -77,8 +81,8 @@ pub(crate) struct StatedDefinition {
     pub package_id: Option<String>,
 }
 
-pub(crate) async fn transaction(scope: Scope, wanted: OneTransaction) -> Answer<Explained> {
-    let detail = ledger::transaction(scope.clone(), wanted).await?;
+pub(crate) async fn transaction(scope: Scope, wanted: Accesses) -> Answer<Explained> {
+    let mut detail = ledger::transaction(scope.clone(), wanted).await?;
     let code = ValidationCode::from_str_name(&detail.transaction.code);
     let endorsement = match code {
         Some(ValidationCode::EndorsementPolicyFailure) => {
@@ -86,7 +90,18 @@ pub(crate) async fn transaction(scope: Scope, wanted: OneTransaction) -> Answer<
         }
         _ => None,
     };
+    let conflict = match code {
+        Some(ValidationCode::MvccReadConflict) => {
+            Some(detail.conflict.take().ok_or(NOT_SHOWN.into()))
+        }
+        Some(ValidationCode::PhantomReadConflict) => {
+            Some(phantom(&scope, &detail.transaction).await?)
+        }
+        _ => None,
+    };
+    detail.conflict = conflict.clone().and_then(Result::ok);
     Ok(Explained {
+        conflict_unknown: conflict.and_then(Result::err),
         meaning: inspect::explain(code.unwrap_or(ValidationCode::InvalidOtherReason)),
         definition: definition(&detail.transaction),
         endorsement,
@@ -96,7 +111,7 @@ pub(crate) async fn transaction(scope: Scope, wanted: OneTransaction) -> Answer<
 
 pub(crate) fn definition(transaction: &Transaction) -> Option<StatedDefinition> {
     transaction.chaincode.as_ref().filter(|name| *name == LIFECYCLE)?;
-    let encoded = bytes_of(transaction.arguments.first()?)?;
+    let encoded = Bytes::from(transaction.arguments.first()?.bytes());
     let (action, source, Definition { name, sequence, parameters }) =
         match transaction.function.as_deref()? {
             "ApproveChaincodeDefinitionForMyOrg" => {
@@ -125,6 +140,20 @@ pub(crate) fn definition(transaction: &Transaction) -> Option<StatedDefinition> 
     })
 }
 
+/// The index has the writes of that time, and only a peer has the results of the ranges.
+async fn phantom(scope: &Scope, transaction: &Transaction) -> Answer<Result<Conflict, String>> {
+    let suite = scope.network.reader.signer.suite();
+    let raw = match fetch(scope, transaction).await {
+        Ok(raw) => raw,
+        Err(reason) => return Ok(Err(reason)),
+    };
+    let envelope = Envelope::decode(raw).unwrap_or_default();
+    let set = disclosure::rwset(&envelope, suite)?;
+    let at = transaction.at;
+    let found = scope.read(move |reader| reader.winner_of_ranges(suite, &set, at)).await?;
+    Ok(found.ok_or_else(|| NOT_SHOWN.to_owned()))
+}
+
 /// The index has the policies of that time, and only a peer has the signatures.
 async fn endorsement(scope: &Scope, transaction: &Transaction) -> Answer<EndorsementFailure> {
     let at = transaction.at;
@@ -135,28 +164,30 @@ async fn endorsement(scope: &Scope, transaction: &Transaction) -> Answer<Endorse
     let Some((_, bundle)) = config.await? else {
         return Ok(EndorsementFailure::unknown("the index lacks the config of that block"));
     };
-    let id = &scope.channel.id;
-    let ask = |peer: weft_client::Peer| async move { peer.block(id, at.block).await };
-    let block = match scope.ask(&scope.network.reader, ANSWER_TIMEOUT, ask).await {
-        Ok(block) => block,
-        Err(problem) => {
-            let reason = format!("no peer gave the block with the signatures ({})", problem.detail);
-            return Ok(EndorsementFailure::unknown(reason));
-        }
-    };
-    let is_wanted = |raw: &Bytes| {
-        let envelope = ParsedEnvelope::parse(raw.clone());
-        envelope.is_ok_and(|one| one.header().tx_id_text(bundle.suite()) == transaction.id)
-    };
-    let raw = block.data.unwrap_or_default().data.into_iter().nth(at.position as usize);
-    let Some(raw) = raw.filter(is_wanted) else {
-        return Ok(EndorsementFailure::unknown("the peer's block has another transaction"));
+    let raw = match fetch(scope, transaction).await {
+        Ok(raw) => raw,
+        Err(reason) => return Ok(EndorsementFailure::unknown(reason)),
     };
     let explain = move |reader: &mut Reader<'_>| match Endorsed::read(bundle, raw) {
         Some(endorsed) => explain(reader, &endorsed, at),
         None => Ok(EndorsementFailure::unknown("the transaction cannot be read")),
     };
     scope.read(explain).await
+}
+
+/// A transaction's bytes from a peer, or why none gave them.
+async fn fetch(scope: &Scope, Transaction { at, id, .. }: &Transaction) -> Result<Bytes, String> {
+    let channel = &scope.channel.id;
+    let reader = &scope.network.reader;
+    let ask = |peer: weft_client::Peer| async move { peer.block(channel, at.block).await };
+    let block = scope.ask(reader, ANSWER_TIMEOUT, ask).await;
+    let block = block.map_err(|problem| format!("no peer gave its block ({})", problem.detail))?;
+    let is_wanted = |raw: &Bytes| {
+        let envelope = ParsedEnvelope::parse(raw.clone());
+        envelope.is_ok_and(|one| one.header().tx_id_text(reader.signer.suite()) == *id)
+    };
+    let raw = block.data.unwrap_or_default().data.into_iter().nth(at.position as usize);
+    raw.filter(is_wanted).ok_or_else(|| "the peer's block has another transaction".to_owned())
 }
 
 fn explain(
@@ -175,44 +206,12 @@ fn explain(
                 gap.first_block, gap.last_block
             )));
         }
-        let mut state = Lifecycle { reader, before: Position::start_of(at.block), failure: None };
-        let found = Definition::read(&mut state, name);
-        state.failure.map_or(Ok(()), Err)?;
-        match found {
+        match reader.definition_before(name, at.block)? {
             Ok(found) => definitions.extend(found.map(|definition| (name.clone(), definition))),
-            Err(error) => return Ok(EndorsementFailure::unknown(report(&error))),
+            Err(reason) => return Ok(EndorsementFailure::unknown(reason)),
         }
     }
     let key_policies = endorsed.keys.iter().map(|(space, key)| reader.key_policy(space, key, at));
     let key_policies = key_policies.collect::<Result<_, _>>()?;
     Ok(endorsed.explain(&Past { definitions, key_policies }))
-}
-
-/// The state of `_lifecycle` before a place.
-struct Lifecycle<'a, 'b> {
-    reader: &'a mut Reader<'b>,
-    before: Position,
-    /// A failure of the database, which is no fault of the definition.
-    failure: Option<IndexError>,
-}
-
-impl ReadState for Lifecycle<'_, '_> {
-    fn read(&mut self, key: &str) -> Result<Option<Bytes>, AccessError> {
-        let space = Space { chaincode: LIFECYCLE.to_owned(), collection: None };
-        match self.reader.change_before(&space, key, self.before) {
-            Ok(change) => Ok(change.and_then(|change| bytes_of(&change.value?))),
-            Err(error) => {
-                let cause = report(&error).into();
-                self.failure = Some(error);
-                Err(AccessError::Contract(cause))
-            }
-        }
-    }
-}
-
-fn bytes_of(data: &Data) -> Option<Bytes> {
-    match &data.text {
-        Some(text) => Some(Bytes::copy_from_slice(text.as_bytes())),
-        None => STANDARD.decode(data.base64.as_ref()?).ok().map(Bytes::from),
-    }
 }

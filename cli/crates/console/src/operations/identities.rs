@@ -1,14 +1,18 @@
 //! The identities that have created, endorsed or signed something, and whether the channel still
 //! accepts them.
 
+use std::sync::Arc;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use weft_index::read::{Identity, Page};
 use weft_index::{IndexError, Reader};
 
 use super::config::allow_config_gap;
+use super::issued::Record;
 use super::parameters::{Answer, Limit, paging};
-use super::standing::{self, Holder, Judgement, holder};
+use super::pasted;
+use super::standing::{self, Judgement, Known};
 use crate::channel::Survey;
 use crate::scope::Scope;
 
@@ -41,9 +45,10 @@ pub(crate) struct JudgedIdentity {
 pub(crate) async fn identities(scope: Scope, wanted: Identities) -> Answer<Page<JudgedIdentity>> {
     let Identities { prefix, limit, cursor } = wanted;
     let survey = scope.channel.survey();
+    let record = Arc::new(Record::read(&scope).await);
     let list = move |reader: &mut Reader<'_>| {
         let page = reader.identities(&prefix.unwrap_or_default(), &paging(limit, cursor))?;
-        Ok(Page { items: judged(reader, &survey, page.items)?, next: page.next })
+        Ok(Page { items: judged(reader, (&survey, &record), page.items)?, next: page.next })
     };
     let (page, gaps) = scope.read(|reader| reader.with_gaps(None, list)).await?;
     scope.allow_gap(gaps.first().copied())?;
@@ -55,9 +60,10 @@ pub(crate) async fn identity(
     OneIdentity { identity }: OneIdentity,
 ) -> Answer<JudgedIdentity> {
     let survey = scope.channel.survey();
+    let record = Arc::new(Record::read(&scope).await);
     let find = move |reader: &mut Reader<'_>| {
-        let found = reader.identity(&identity)?;
-        Ok(judged(reader, &survey, found.into_iter().collect())?.pop())
+        let found = reader.identity(&pasted::id(&identity))?;
+        Ok(judged(reader, (&survey, &record), found.into_iter().collect())?.pop())
     };
     let Some(found) = scope.find(find).await? else {
         return Err(scope.missing("identity").await);
@@ -68,15 +74,11 @@ pub(crate) async fn identity(
 
 fn judged(
     reader: &mut Reader<'_>,
-    survey: &Survey,
+    context: (&Survey, &Record),
     identities: Vec<Identity>,
 ) -> Result<Vec<JudgedIdentity>, IndexError> {
-    let holders: Vec<Option<Holder>> = identities.iter().map(holder).collect();
-    let mut judgements = standing::judge(reader, survey, holders.iter().flatten())?.into_iter();
-    let join = |(identity, holder): (Identity, Option<Holder>)| {
-        let judgement = holder.and_then(|_| judgements.next());
-        let unreadable = || Judgement::unknown("it has no readable certificate");
-        JudgedIdentity { identity, judgement: judgement.unwrap_or_else(unreadable) }
-    };
-    Ok(identities.into_iter().zip(holders).map(join).collect())
+    let known: Vec<Known<'_>> = identities.iter().map(Known::of).collect();
+    let judgements = standing::judge(reader, context, known.iter())?;
+    let all = identities.into_iter().zip(judgements);
+    Ok(all.map(|(identity, judgement)| JudgedIdentity { identity, judgement }).collect())
 }

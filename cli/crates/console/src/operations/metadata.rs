@@ -12,7 +12,7 @@ use weft_client::Call;
 use weft_index::read::Page;
 
 use super::contracts::{ANSWER_TIMEOUT, OneContract, committed};
-use super::parameters::{Answer, whole};
+use super::parameters::Answer;
 use crate::problem::Problem;
 use crate::scope::Scope;
 
@@ -47,7 +47,13 @@ pub(crate) async fn functions(
     scope: Scope,
     OneContract { chaincode }: OneContract,
 ) -> Answer<Page<Function>> {
-    Ok(whole(functions_of(&*read(&scope, &chaincode).await?)))
+    Ok(Page::whole(functions_of(&*read(&scope, &chaincode).await?)))
+}
+
+/// A schema, or the one in the metadata that it refers to.
+pub(crate) fn resolved<'a>(metadata: &'a Value, schema: &'a Value) -> &'a Value {
+    let name = schema["$ref"].as_str().and_then(|path| path.rsplit('/').next());
+    name.and_then(|name| metadata["components"]["schemas"].get(name)).unwrap_or(schema)
 }
 
 pub(crate) async fn function(scope: &Scope, chaincode: &str, name: &str) -> Answer<Function> {

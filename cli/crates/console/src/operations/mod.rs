@@ -2,7 +2,7 @@
 //! parameters, and returns a typed answer. The API's document is generated from these types, and the
 //! pages show the same answers.
 
-mod audit;
+pub(crate) mod audit;
 pub(crate) mod calls;
 pub(crate) mod certificates;
 pub(crate) mod completeness;
@@ -10,17 +10,21 @@ pub(crate) mod config;
 pub(crate) mod contracts;
 mod difference;
 mod disclosure;
+pub(crate) mod dry_run;
 mod endorsement;
 pub(crate) mod explanation;
 pub(crate) mod fuzzing;
 mod idempotency;
 pub(crate) mod identities;
 pub(crate) mod input;
+mod issued;
 pub(crate) mod ledger;
 pub(crate) mod metadata;
 pub(crate) mod overview;
 pub(crate) mod parameters;
+pub(crate) mod pasted;
 pub(crate) mod pending;
+pub(crate) mod people;
 pub(crate) mod proof;
 pub(crate) mod proposals;
 pub(crate) mod repeats;

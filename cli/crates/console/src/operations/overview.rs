@@ -8,7 +8,7 @@ use weft_index::read::{Activity, Checkpoint, Page};
 
 use super::certificates::{self, Usage};
 use super::contracts;
-use super::parameters::{Answer, Nothing, whole};
+use super::parameters::{Answer, Nothing};
 use super::revocations::name_of;
 use super::standing::Standing;
 use crate::access::Person;
@@ -78,7 +78,7 @@ pub(crate) async fn channels(app: &App, person: &Person) -> Answer<Page<Channel>
         let checkpoint = app.index.read(channel.id.as_str(), |reader| reader.checkpoint()).await?;
         all.push(Channel { name: channel.id.to_string(), checkpoint });
     }
-    Ok(whole(all))
+    Ok(Page::whole(all))
 }
 
 pub(crate) async fn channel(scope: Scope, _: Nothing) -> Answer<Channel> {
@@ -90,14 +90,16 @@ pub(crate) async fn channel(scope: Scope, _: Nothing) -> Answer<Channel> {
 
 pub(crate) async fn activity(scope: Scope, Recent { window }: Recent) -> Answer<Page<Activity>> {
     let seconds = window.unwrap_or_default().period_seconds();
-    Ok(whole(scope.read_unchecked(move |reader| reader.activity(now(), seconds, PERIODS)).await?))
+    Ok(Page::whole(
+        scope.read_unchecked(move |reader| reader.activity(now(), seconds, PERIODS)).await?,
+    ))
 }
 
 pub(crate) async fn nodes(scope: Scope, _: Nothing) -> Answer<Page<NodeStatus>> {
     scope.channel.viewed.notify_one();
     let mut surveys = scope.channel.survey.subscribe();
     let _ = tokio::time::timeout(FIRST_SURVEY_TIMEOUT, surveys.wait_for(Option::is_some)).await;
-    Ok(whole(scope.channel.survey().nodes.clone()))
+    Ok(Page::whole(scope.channel.survey().nodes.clone()))
 }
 
 pub(crate) async fn health(scope: Scope, _: Nothing) -> Answer<Health> {
@@ -119,7 +121,9 @@ pub(crate) async fn health(scope: Scope, _: Nothing) -> Answer<Health> {
             && matches!(standing, Standing::Revoked | Standing::NotMember | Standing::Untrusted)
     });
     let revoked = revoked.map(|one| (one.name.clone(), one.judgement.standing_reason.clone()));
-    let failing = webhooks.iter().filter(|hook| hook.failure.is_some() || hook.is_stopped);
+    let failing = webhooks
+        .iter()
+        .filter(|hook| hook.failure.is_some() || hook.is_stopped || hook.is_retrying);
     let findings = health::findings(Facts {
         survey: &survey,
         checkpoint: &checkpoint,

@@ -2,9 +2,9 @@
 
 use schemars::JsonSchema;
 use serde::Deserialize;
-use weft_index::Time;
-use weft_index::read::{Page, Paging, Period};
+use weft_index::read::{Paging, Period};
 
+use super::pasted::{self, Moment};
 use crate::problem::Problem;
 
 pub(crate) const MAX_LIMIT: u16 = 1000;
@@ -48,30 +48,25 @@ pub(crate) fn paging(limit: Option<Limit>, cursor: Option<String>) -> Paging {
     Paging { limit: limit.map_or(DEFAULT_LIMIT, |limit| limit.0).into(), cursor }
 }
 
-/// A short list as its only page.
-pub(crate) fn whole<T>(items: Vec<T>) -> Page<T> {
-    Page { items, next: None }
-}
-
 /// The period between the parameters `from` and `until`.
 pub(crate) fn period(from: Option<String>, until: Option<String>) -> Answer<Period> {
-    let period = Period { from: time("from", from)?, until: time("until", until)? };
+    let [from, until] =
+        [("from", from), ("until", until)].map(|(name, text)| text.map(|it| moment(name, &it)));
+    let (from, until) = (from.transpose()?, until.transpose()?);
+    // From a day until the same day would be no time at all.
+    let end = until.map(|it| if it.is_day() && until == from { it.end } else { it.start });
+    let period = Period { from: from.map(|it| it.start), until: end };
     match period.from.zip(period.until) {
         Some((from, until)) if until < from => Err(Problem::bad_request("until is before from")),
         _ => Ok(period),
     }
 }
 
-/// RFC 3339, or what a browser's fields for dates and times send.
-fn time(name: &str, text: Option<String>) -> Answer<Option<Time>> {
-    let Some(text) = text else { return Ok(None) };
-    // The `+` of an offset is a space in a query that nobody has encoded.
-    let text = if text.contains('T') { text.replace(' ', "+") } else { text };
-    let parsed = ["", "Z", ":00Z", "T00:00:00Z"]
-        .iter()
-        .find_map(|rest| Time::parse(&format!("{text}{rest}")));
-    let fault = || {
-        Problem::bad_request(format!("parameter {name}: write a time such as 2026-03-01T08:00:00Z"))
-    };
-    parsed.map(Some).ok_or_else(fault)
+/// The time in a parameter.
+pub(crate) fn moment(name: &str, text: &str) -> Answer<Moment> {
+    pasted::moment(text).ok_or_else(|| {
+        Problem::bad_request(format!(
+            "parameter {name}: write a date such as 2026-03-01, or a time such as 2026-03-01T08:00:00Z"
+        ))
+    })
 }

@@ -19,11 +19,10 @@ use weft_protos::common::{ConfigUpdate, ConfigUpdateEnvelope, Envelope};
 use weft_rpc::clock::now;
 
 use super::config::bundle_at;
-use super::parameters::{Answer, Nothing, whole};
+use super::parameters::{Answer, Nothing};
 use crate::problem::Problem;
 use crate::scope::Scope;
 
-const MAX_FILES: usize = 100;
 const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;
 
 /// A change of the config that is not committed yet.
@@ -43,16 +42,16 @@ pub(crate) struct PendingUpdate {
 
 pub(crate) async fn pending(scope: Scope, _: Nothing) -> Answer<Page<PendingUpdate>> {
     let Some(directory) = scope.app.settings.pending_updates.clone() else {
-        return Ok(whole(Vec::new()));
+        return Ok(Page::whole(Vec::new()));
     };
     let (_, bundle) = bundle_at(&scope, None).await?;
     let sender = scope.network.reader.signer.clone();
     let read = move || {
-        let entries = directory.read_dir()?.flatten().take(MAX_FILES);
+        let entries = directory.read_dir()?.flatten();
         let mut all: Vec<_> =
             entries.filter_map(|entry| examine(&entry.path(), &bundle, &sender)).collect();
         all.sort_by(|a, b| a.name.cmp(&b.name));
-        Ok::<_, std::io::Error>(whole(all))
+        Ok::<_, std::io::Error>(Page::whole(all))
     };
     tokio::task::spawn_blocking(read).await.map_err(Problem::internal)?.map_err(Problem::internal)
 }

@@ -1,11 +1,12 @@
 //! What the owners of a channel propose, and whom each proposal waits for. The console only shows
 //! them: an owner decides in its manifest.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Serialize;
-use weft_api::ProposalStatus;
+use weft_converge::review::Review;
 use weft_types::ChannelId;
 
 use super::parameters::{Answer, Nothing};
@@ -45,17 +46,48 @@ pub(crate) struct OpenProposal {
     pub rejected: Vec<String>,
     /// The organizations whose signature can help, and that have not decided.
     pub awaited: Vec<String>,
-    /// Whether the console's organization is among the awaited ones.
+    /// The companies that it waits for, each by the MSP id of its first member.
+    pub waits_for: Vec<String>,
+    /// How many of those can be enough; `null` if it takes all of them.
+    pub needed: Option<u32>,
+    /// The companies that have proposed, signed and rejected it.
+    pub companies: Stances,
+    /// Whether the console's organization, or that of its company's orderers, is among the awaited ones.
     pub awaits_own_signature: bool,
+    /// The fingerprints of the MSPs that it adds or changes, by MSP id.
+    pub msp_fingerprints: BTreeMap<String, String>,
+    /// Whose failure the channel survives after a change of the config.
+    pub tolerance: Option<String>,
+    /// What will stop working, and what is unusual.
+    pub warnings: Vec<String>,
     /// The command that approves it. In a cluster, put `kubectl` before it.
     pub command: String,
 }
 
+/// Companies, each by the MSP id of its first member.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Stances {
+    pub proposers: Vec<String>,
+    pub signed: Vec<String>,
+    pub rejected: Vec<String>,
+}
+
 impl OpenProposal {
     /// The command has no text that a member chose: an id is a hash.
-    pub(crate) fn new(status: ProposalStatus, channel: &ChannelId, own_msp_id: &str) -> Self {
+    pub(crate) fn new(Review { status, awaits_own, effects }: Review, channel: &ChannelId) -> Self {
+        let (waits_for, needed) = status.awaited_companies();
         Self {
-            awaits_own_signature: status.awaited.iter().any(|msp_id| msp_id == own_msp_id),
+            waits_for: waits_for.to_vec(),
+            needed,
+            companies: Stances {
+                proposers: status.companies(&status.proposers),
+                signed: status.companies(&status.signed),
+                rejected: status.companies(&status.rejected),
+            },
+            awaits_own_signature: awaits_own,
+            msp_fingerprints: effects.msp_fingerprints,
+            tolerance: effects.tolerance,
+            warnings: effects.warnings,
             command: format!("weft proposal approve {} --channel {channel}", status.id),
             id: status.id,
             chaincode: status.chaincode,
@@ -74,8 +106,6 @@ pub(crate) async fn proposals(scope: Scope, _: Nothing) -> Answer<OpenProposals>
     let last = results.borrow().clone();
     let KnownProposals { open, unheard } =
         last.ok_or_else(|| Problem::new(Kind::Unavailable, "no peer has answered yet"))??;
-    let own_msp_id = &scope.network.profile().msp_id;
-    let open =
-        open.into_iter().map(|status| OpenProposal::new(status, &scope.channel.id, own_msp_id));
+    let open = open.into_iter().map(|review| OpenProposal::new(review, &scope.channel.id));
     Ok(OpenProposals { items: open.collect(), unheard })
 }

@@ -47,6 +47,11 @@ impl Revocations {
         self.0.get(&listed).into_iter().flatten().any(|ca| certificate.verify_signed_by(ca).is_ok())
     }
 
+    /// Whether any CA of an organization lists a serial number.
+    pub(super) fn list(&self, msp_id: &str, serial: &[u8]) -> bool {
+        self.0.keys().any(|(owner, _, listed)| listed == serial && owner == msp_id)
+    }
+
     /// Those that `other` lacks.
     pub(super) fn beyond(&self, other: &Self) -> Vec<Entry> {
         let mut found = Vec::new();

@@ -8,9 +8,11 @@ use weft_config::Bundle;
 use weft_crypto::{Certificate, Timestamp};
 use weft_index::read::{Identity, Paging};
 use weft_index::{IndexError, Reader, Time};
+use weft_model::pki::{Cause, Entry};
 use weft_msp::{DeserializeError, IdentityError};
 use weft_protos::msp::SerializedIdentity;
 
+use super::issued::Record;
 use super::revocations::{Revocations, name_of};
 use crate::channel::Survey;
 use crate::status::health;
@@ -48,6 +50,9 @@ pub(crate) struct Judgement {
     /// Its revocation.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub revocation: Option<Revocation>,
+    /// Whether its organization has revoked it, and the channel's config does not say so yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_revocation_pending: bool,
 }
 
 /// A revocation in a channel's config.
@@ -88,16 +93,38 @@ struct Configs<F> {
     is_exhausted: bool,
 }
 
+/// A certificate as the console knows it.
+pub(super) enum Known<'a> {
+    /// Whole, from the ledger or a node.
+    Seen(Holder),
+    /// Only from the record of issued certificates.
+    Recorded(&'a Entry),
+    /// An identity without a readable certificate.
+    Unreadable,
+}
+
 /// Judges certificates by the index's newest config. `survey` tells whether a newer one is withheld.
 pub(super) fn judge<'a>(
     reader: &mut Reader<'_>,
-    survey: &Survey,
-    holders: impl Iterator<Item = &'a Holder>,
+    (survey, record): (&Survey, &Record),
+    all: impl Iterator<Item = &'a Known<'a>>,
 ) -> Result<Vec<Judgement>, IndexError> {
     let now = weft_rpc::clock::now();
     let mut configs = Configs::new(|block| reader.config_at(block));
-    let judged = holders.map(|holder| configs.judge(holder, now));
-    let mut judged = judged.collect::<Result<Vec<_>, _>>()?;
+    let judged = all.map(|known| {
+        let (judgement, entry) = match known {
+            Known::Seen(holder) => {
+                let serial = hex::encode(holder.certificate.serial());
+                (configs.judge(holder, now)?, record.find(&holder.msp_id, &serial))
+            }
+            Known::Recorded(entry) => {
+                (configs.recorded(record.msp_id(), entry, now)?, Some(*entry))
+            }
+            Known::Unreadable => (Judgement::unknown("it has no readable certificate"), None),
+        };
+        Ok(judgement.with_record(entry.and_then(Entry::revoked)))
+    });
+    let mut judged = judged.collect::<Result<Vec<_>, IndexError>>()?;
     if health::is_locked_out(survey) || reader.config_gap(u64::MAX)?.is_some() {
         for one in judged.iter_mut().filter(|one| one.standing == Standing::Valid) {
             *one = Judgement::unknown("the index may lack the config in force");
@@ -111,6 +138,27 @@ pub(super) fn judge<'a>(
     Ok(judged)
 }
 
+/// The revocation of a serial number in the config in force, by whichever organization.
+pub(super) fn revocation_of(
+    reader: &mut Reader<'_>,
+    serial: &[u8],
+) -> Result<Option<Revocation>, IndexError> {
+    let mut configs = Configs::new(|block| reader.config_at(block));
+    let Some(current) = configs.get(0)? else { return Ok(None) };
+    let owners: Vec<String> =
+        current.bundle.msps().iter().map(|msp| msp.id().to_string()).collect();
+    let Some(owner) = owners.into_iter().find(|id| current.revocations.list(id, serial)) else {
+        return Ok(None);
+    };
+    Ok(configs.revoked(&owner, |all| all.list(&owner, serial), None)?.revocation)
+}
+
+impl Known<'_> {
+    pub(super) fn of(identity: &Identity) -> Self {
+        holder(identity).map_or(Self::Unreadable, Self::Seen)
+    }
+}
+
 /// `None` for an identity without a readable certificate.
 pub(super) fn holder(identity: &Identity) -> Option<Holder> {
     let certificate = Certificate::from_pem(identity.certificate.as_ref()?).ok()?;
@@ -119,15 +167,30 @@ pub(super) fn holder(identity: &Identity) -> Option<Holder> {
 
 impl Judgement {
     fn new(standing: Standing, reason: impl Into<String>) -> Self {
-        Self { standing, standing_reason: Some(reason.into()), revocation: None }
+        Self { standing, standing_reason: Some(reason.into()), ..Self::default() }
     }
 
     pub(super) fn unknown(reason: &str) -> Self {
         Self::new(Standing::Unknown, reason)
     }
 
+    fn not_member(msp_id: &str) -> Self {
+        Self::new(Standing::NotMember, format!("{msp_id} is not an organization of the channel"))
+    }
+
     fn valid() -> Self {
         Self { standing: Standing::Valid, ..Self::default() }
+    }
+
+    /// A config forgets a revocation when the certificate has ended anyway, and the record does not.
+    fn with_record(self, revoked: Option<Cause>) -> Self {
+        match (revoked, self.standing) {
+            (None, _) | (_, Standing::Revoked) => self,
+            (Some(_), Standing::Expired | Standing::Untrusted) => {
+                Self::new(Standing::Revoked, "its organization's record has it as revoked")
+            }
+            (Some(_), _) => Self { is_revocation_pending: true, ..self },
+        }
     }
 
     fn by_dates(not_before: Timestamp, not_after: Timestamp, now: Timestamp) -> Self {
@@ -170,16 +233,17 @@ impl<F: FnMut(u64) -> Result<Option<(u64, Bundle)>, IndexError>> Configs<F> {
         if !is_identity {
             let mut owners = bundle.msps().iter().map(|msp| msp.id().as_str());
             return match owners.find(|id| current.revocations.contain(id, certificate)) {
-                Some(owner) => self.revoked(owner, certificate, None),
+                Some(owner) => self.revoked_by(owner, certificate, None),
                 None => {
                     Ok(Judgement::by_dates(certificate.not_before(), certificate.not_after(), now))
                 }
             };
         }
-        let Some(msp) = bundle.msps().get(msp_id) else {
-            let reason = format!("{msp_id} is not an organization of the channel");
-            return Ok(Judgement::new(Standing::NotMember, reason));
-        };
+        // An MSP reports an expiry first, which would hide the revocation.
+        if current.revocations.contain(msp_id, certificate) {
+            return self.revoked_by(msp_id, certificate, None);
+        }
+        let Some(msp) = bundle.msps().get(msp_id) else { return Ok(Judgement::not_member(msp_id)) };
         let serialized =
             SerializedIdentity { mspid: msp_id.clone(), id_bytes: certificate.pem().into() };
         let identity = match msp.deserialize_identity(&serialized.encode_to_vec()) {
@@ -189,12 +253,36 @@ impl<F: FnMut(u64) -> Result<Option<(u64, Bundle)>, IndexError>> Configs<F> {
         let window = identity.window();
         match identity.validate(now) {
             Ok(()) => Ok(Judgement::valid()),
-            Err(IdentityError::Revoked { .. }) => self.revoked(msp_id, certificate, None),
+            Err(IdentityError::Revoked { .. }) => self.revoked_by(msp_id, certificate, None),
             Err(IdentityError::Expired { .. } | IdentityError::NotYetValid { .. }) => {
                 Ok(Judgement::by_dates(window.not_before, window.not_after, now))
             }
             Err(error) => Ok(Judgement::new(Standing::Untrusted, report(&error))),
         }
+    }
+
+    /// The record has no certificates, so it goes by dates and serial numbers.
+    fn recorded(
+        &mut self,
+        msp_id: &str,
+        entry: &Entry,
+        now: Timestamp,
+    ) -> Result<Judgement, IndexError> {
+        let serial = hex::decode(&entry.serial).unwrap_or_default();
+        let is_listed = |all: &Revocations| all.list(msp_id, &serial);
+        Ok(match self.get(0)? {
+            None => Judgement::unknown("the index has no config of the channel"),
+            Some(current) if is_listed(&current.revocations) => {
+                self.revoked(msp_id, is_listed, None)?
+            }
+            Some(current) if current.bundle.msps().get(msp_id).is_none() => {
+                Judgement::not_member(msp_id)
+            }
+            Some(_) if !entry.is_trusted() => {
+                Judgement::new(Standing::Untrusted, "its CA is retired")
+            }
+            Some(_) => Judgement::by_dates(now, entry.not_after(), now),
+        })
     }
 
     /// A revoked intermediate CA leaves the config, so its certificate comes from an earlier one.
@@ -216,23 +304,32 @@ impl<F: FnMut(u64) -> Result<Option<(u64, Bundle)>, IndexError>> Configs<F> {
         let is_revoked =
             |ca: &&Certificate| current.is_some_and(|one| one.revocations.contain(msp_id, ca));
         match issuers.iter().find(is_revoked) {
-            Some(ca) => self.revoked(msp_id, ca, Some(name_of(ca))),
+            Some(ca) => self.revoked_by(msp_id, ca, Some(name_of(ca))),
             None => Ok(Judgement::new(Standing::Untrusted, report(error))),
         }
+    }
+
+    fn revoked_by(
+        &mut self,
+        msp_id: &str,
+        certificate: &Certificate,
+        issuer: Option<String>,
+    ) -> Result<Judgement, IndexError> {
+        self.revoked(msp_id, |all| all.contain(msp_id, certificate), issuer)
     }
 
     /// Looks for the oldest config of the unbroken run of those that revoke a certificate.
     fn revoked(
         &mut self,
         msp_id: &str,
-        certificate: &Certificate,
+        is_listed: impl Fn(&Revocations) -> bool,
         issuer: Option<String>,
     ) -> Result<Judgement, IndexError> {
         let mut age = 0;
         let mut oldest = None;
         let sequence_before = loop {
             match self.get(age)? {
-                Some(version) if version.revocations.contain(msp_id, certificate) => {
+                Some(version) if is_listed(&version.revocations) => {
                     oldest = Some((version.block, version.bundle.sequence()));
                 }
                 before => break before.map(|version| version.bundle.sequence()),

@@ -13,7 +13,7 @@ use weft_index::read::{EventFilter, Page};
 use weft_index::records::{self, Action};
 
 use super::idempotency::framed;
-use super::parameters::{Answer, Nothing, whole};
+use super::parameters::{Answer, Nothing};
 use super::turn::Turn;
 use crate::app::now;
 use crate::outbound;
@@ -71,10 +71,12 @@ pub(crate) struct Webhook {
     pub created_by: String,
     /// Its checkpoint: all before this place is delivered.
     pub next: Position,
-    /// Why its last attempt failed.
+    /// When and why its last attempt failed.
     pub failure: Option<String>,
     /// Whether its receiver has answered 410 Gone. It posts nothing until it is resumed.
     pub is_stopped: bool,
+    /// Whether it was resumed, and has made no attempt since.
+    pub is_retrying: bool,
     /// The key of its signatures. Only the answer to its creation has it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub secret: Option<String>,
@@ -84,8 +86,16 @@ impl From<records::Webhook> for Webhook {
     fn from(stored: records::Webhook) -> Self {
         let kind = if stored.events.is_some() { Posts::Events } else { Posts::Blocks };
         let EventFilter { chaincode, name: event } = stored.events.unwrap_or_default();
-        let records::Webhook { id, url, person: created_by, next, failure, is_stopped, .. } =
-            stored;
+        let records::Webhook {
+            id,
+            url,
+            person: created_by,
+            next,
+            failure,
+            is_stopped,
+            is_retrying,
+            ..
+        } = stored;
         Self {
             id,
             url,
@@ -96,6 +106,7 @@ impl From<records::Webhook> for Webhook {
             next,
             failure,
             is_stopped,
+            is_retrying,
             secret: None,
         }
     }
@@ -117,7 +128,7 @@ pub(crate) enum Creation {
 }
 
 pub(crate) async fn list(scope: Scope, _: Nothing) -> Answer<Page<Webhook>> {
-    Ok(whole(stored(&scope).await?.into_iter().map(Webhook::from).collect()))
+    Ok(Page::whole(stored(&scope).await?.into_iter().map(Webhook::from).collect()))
 }
 
 pub(crate) async fn create(scope: Scope, _: Nothing, wanted: NewWebhook) -> Answer<Webhook> {
@@ -206,6 +217,7 @@ async fn add(scope: Scope, wanted: NewWebhook, secret: Vec<u8>) -> Answer<Webhoo
         next: Position::start_of(from_block),
         failure: None,
         is_stopped: false,
+        is_retrying: false,
     };
     let answer = Webhook::with_secret(hook.clone());
     let action = action(&scope, "create-webhook", &hook);
@@ -231,7 +243,7 @@ pub(crate) async fn resume(
         records.stop_webhook(&id, None).and_then(|()| records.log(action))
     })
     .await?;
-    Ok(records::Webhook { failure: None, is_stopped: false, ..hook }.into())
+    Ok(records::Webhook { failure: None, is_stopped: false, is_retrying: true, ..hook }.into())
 }
 
 pub(crate) async fn delete(

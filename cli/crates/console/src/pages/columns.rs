@@ -8,7 +8,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 use weft_index::Data;
 
-use super::display;
+use super::display::{self, Extent};
 
 const MAX_COLUMNS: usize = 12;
 /// The members of an object at this depth share one cell.
@@ -49,8 +49,11 @@ enum Row {
 /// An object's members in their order. Their values stay text, so numbers keep their digits.
 struct Members<'a>(Vec<(String, &'a RawValue)>);
 
-pub(super) fn table<'a>(values: impl IntoIterator<Item = &'a Data>) -> Table {
+pub(super) fn table<'a>(values: impl IntoIterator<Item = &'a Data>, extent: Extent) -> Table {
     let values: Vec<&Data> = values.into_iter().collect();
+    if extent == Extent::Whole {
+        return lines(values, extent);
+    }
     let documents: Vec<_> = values.iter().map(|value| document(value)).collect();
     let paths = commonest(&documents);
     let column = |path: &&Path| {
@@ -61,13 +64,21 @@ pub(super) fn table<'a>(values: impl IntoIterator<Item = &'a Data>) -> Table {
     let row = |(value, members): (&&Data, &Vec<(Path, &str)>)| {
         let cells: Vec<_> = paths.iter().map(|path| member(members, path).map(cell)).collect();
         match cells.iter().flatten().count() {
-            0 => whole(value),
+            0 => whole(value, extent),
             shown => Row::Cells { cells, more: members.len() - shown },
         }
     };
     Table {
         columns: paths.iter().map(column).collect(),
         rows: values.iter().zip(&documents).map(row).collect(),
+    }
+}
+
+/// A table without columns, which has each value as one text.
+pub(super) fn lines<'a>(values: impl IntoIterator<Item = &'a Data>, extent: Extent) -> Table {
+    Table {
+        columns: Vec::new(),
+        rows: values.into_iter().map(|value| whole(value, extent)).collect(),
     }
 }
 
@@ -124,14 +135,16 @@ fn cell(json: &str) -> String {
     shorten(&text, CELL_LETTERS)
 }
 
-fn whole(value: &Data) -> Row {
+fn whole(value: &Data, extent: Extent) -> Row {
     let text = match (&value.text, &value.base64) {
         _ if display::is_blank(value) => return Row::Blank {},
         (Some(text), _) if value.json.is_some() && text.len() <= MAX_DOCUMENT_BYTES => {
-            shorten(&display::one_line(text), TEXT_LETTERS)
+            shorten(&display::one_line(text), extent.most(TEXT_LETTERS))
         }
-        (Some(text), _) => shorten(text, TEXT_LETTERS),
-        (None, encoded) => format!("base64:{}", shorten(encoded.as_deref().unwrap_or(""), 16)),
+        (Some(text), _) => shorten(text, extent.most(TEXT_LETTERS)),
+        (None, encoded) => {
+            format!("base64:{}", shorten(encoded.as_deref().unwrap_or(""), extent.most(16)))
+        }
     };
     Row::Text { text }
 }
@@ -175,7 +188,7 @@ mod tests {
 
     fn table_of(values: &[&str]) -> Value {
         let values: Vec<Data> = values.iter().map(|text| Data::of(text.as_bytes())).collect();
-        json!(table(&values))
+        json!(table(&values, Extent::Brief))
     }
 
     #[test]

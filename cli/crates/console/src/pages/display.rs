@@ -6,13 +6,27 @@ use serde::Serialize;
 use similar::{ChangeTag, TextDiff};
 use weft_index::Data;
 
-/// The most of a value that a page shows. The API has the whole.
+/// The most of a value that a brief page shows.
 const SHOWN_BYTES: usize = 64 * 1024;
 const SHOWN_LINES: usize = 200;
 /// Deeper levels get no more indentation, which would multiply the size of a value.
 const INDENTED_LEVELS: usize = 12;
 const CONTEXT_LINES: usize = 4;
 const COMPARE_TIMEOUT: Duration = Duration::from_millis(20);
+
+/// Whether a page shortens what is long. Every page can be opened whole.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Extent {
+    Brief,
+    Whole,
+}
+
+impl Extent {
+    /// The limit that holds on such a page.
+    pub(super) fn most(self, limit: usize) -> usize {
+        if self == Self::Brief { limit } else { usize::MAX }
+    }
+}
 
 /// A value, or the difference of two.
 #[derive(Serialize)]
@@ -32,37 +46,37 @@ struct Line {
 }
 
 /// A value by itself.
-pub(super) fn listing(value: &Data) -> Listing {
-    let text = text_of(Some(value));
+pub(super) fn listing(value: &Data, extent: Extent) -> Listing {
+    let text = text_of(Some(value), extent);
     let lines = text.lines().map(|line| Line { kind: "same", text: line.to_owned() });
-    Listing::new(lines.take(SHOWN_LINES + 1).collect(), [None, Some(value)])
+    Listing::new(lines.take(extent.most(SHOWN_LINES + 1)).collect(), [None, Some(value)], extent)
 }
 
 /// What a write did, if there is something to see. After an unknown value it is the new one alone.
 pub(super) fn change(
-    before: Option<&Data>,
-    after: Option<&Data>,
+    [before, after]: [Option<&Data>; 2],
     is_put: bool,
     is_before_unknown: bool,
+    extent: Extent,
 ) -> Option<Listing> {
     match after {
-        _ if is_before_unknown => after.map(listing),
+        _ if is_before_unknown => after.map(|after| listing(after, extent)),
         None if is_put || before.is_none() => None,
-        _ => Some(difference(before, after)),
+        _ => Some(difference(before, after, extent)),
     }
 }
 
 /// What changed from one value to the next; `None` is no value.
-fn difference(before: Option<&Data>, after: Option<&Data>) -> Listing {
-    let [old, new] = [before, after].map(text_of);
+fn difference(before: Option<&Data>, after: Option<&Data>, extent: Extent) -> Listing {
+    let [old, new] = [before, after].map(|value| text_of(value, extent));
     if let Some(same) = after.filter(|_| old == new) {
         let is_unchanged = before.is_some_and(|before| raw(before) == raw(same));
-        return Listing { is_unchanged, ..listing(same) };
+        return Listing { is_unchanged, ..listing(same, extent) };
     }
     let compared =
         TextDiff::configure().timeout(COMPARE_TIMEOUT).diff_lines(old.as_str(), new.as_str());
     let mut lines = Vec::new();
-    for group in compared.grouped_ops(CONTEXT_LINES) {
+    for group in compared.grouped_ops(extent.most(CONTEXT_LINES).min(old.len() + new.len())) {
         if group.first().is_some_and(|first| first.old_range().start > 0) {
             lines.push(Line { kind: "skipped", text: "…".to_owned() });
         }
@@ -77,14 +91,14 @@ fn difference(before: Option<&Data>, after: Option<&Data>) -> Listing {
             }
         }));
     }
-    Listing::new(lines, [before, after])
+    Listing::new(lines, [before, after], extent)
 }
 
 impl Listing {
-    fn new(mut lines: Vec<Line>, values: [Option<&Data>; 2]) -> Self {
-        let is_cut = lines.len() > SHOWN_LINES
-            || values.iter().flatten().any(|value| raw(value).len() > SHOWN_BYTES);
-        lines.truncate(SHOWN_LINES);
+    fn new(mut lines: Vec<Line>, values: [Option<&Data>; 2], extent: Extent) -> Self {
+        let is_cut = lines.len() > extent.most(SHOWN_LINES)
+            || values.iter().flatten().any(|value| raw(value).len() > extent.most(SHOWN_BYTES));
+        lines.truncate(extent.most(SHOWN_LINES));
         Self {
             lines,
             is_cut,
@@ -111,12 +125,10 @@ fn raw(value: &Data) -> &str {
 }
 
 /// Whole lines, of at most [`SHOWN_BYTES`] before they are indented.
-fn text_of(value: Option<&Data>) -> String {
+fn text_of(value: Option<&Data>, extent: Extent) -> String {
     let Some(value) = value else { return String::new() };
     let whole = raw(value);
-    let end = (0..=SHOWN_BYTES.min(whole.len()))
-        .rfind(|end| whole.is_char_boundary(*end))
-        .unwrap_or_default();
+    let end = whole.floor_char_boundary(extent.most(SHOWN_BYTES));
     if value.json.is_some() { indent(&whole[..end]) + "\n" } else { format!("{}\n", &whole[..end]) }
 }
 
@@ -187,8 +199,11 @@ mod tests {
     use super::*;
 
     fn compared(before: &str, after: &str) -> Vec<String> {
-        let listing =
-            difference(Some(&Data::of(before.as_bytes())), Some(&Data::of(after.as_bytes())));
+        let listing = difference(
+            Some(&Data::of(before.as_bytes())),
+            Some(&Data::of(after.as_bytes())),
+            Extent::Brief,
+        );
         listing.lines.iter().map(|line| format!("{} {}", line.kind, line.text)).collect()
     }
 
@@ -215,20 +230,25 @@ mod tests {
         let listing = difference(
             Some(&Data::of(format!("x{long}a").as_bytes())),
             Some(&Data::of(format!("x{long}b").as_bytes())),
+            Extent::Brief,
         );
         assert!(listing.is_cut && !listing.is_unchanged);
+        let whole = super::listing(&Data::of(format!("x{long}b").as_bytes()), Extent::Whole);
+        assert!(!whole.is_cut && whole.lines[0].text.ends_with('b'));
     }
 
     #[test]
     fn deep_json_is_not_indented_to_megabytes() {
         let json = format!("{}{}0{}", "[".repeat(120), "0,".repeat(30_000), "]".repeat(120));
-        assert!(text_of(Some(&Data::of(json.as_bytes()))).len() < 1024 * 1024);
+        assert!(text_of(Some(&Data::of(json.as_bytes())), Extent::Brief).len() < 1024 * 1024);
     }
 
     #[test]
     fn a_value_after_an_unknown_one_is_not_shown_as_added() {
         let value = Data::of(b"red");
-        let kind = |is_unknown| change(None, Some(&value), true, is_unknown).unwrap().lines[0].kind;
+        let kind = |is_unknown| {
+            change([None, Some(&value)], true, is_unknown, Extent::Brief).unwrap().lines[0].kind
+        };
         assert_eq!([kind(false), kind(true)], ["added", "same"]);
     }
 

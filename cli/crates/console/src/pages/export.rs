@@ -12,10 +12,12 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use weft_index::read::Page;
 
-use super::display;
+use super::{answers, display};
 use crate::app::App;
 use crate::operations::parameters::{Answer, MAX_LIMIT};
-use crate::operations::{certificates, config, contracts, identities, ledger, overview, state};
+use crate::operations::{
+    certificates, config, contracts, identities, ledger, overview, people, state,
+};
 use crate::problem::Problem;
 use crate::scope::Scope;
 
@@ -25,7 +27,7 @@ const BYTE_ORDER_MARK: &str = "\u{feff}";
 type Route = (String, MethodRouter<Arc<App>>);
 
 /// Each table's name, and its columns: fields of the API's items.
-pub(super) fn routes() -> [Route; 12] {
+pub(super) fn routes() -> [Route; 15] {
     [
         table(
             "blocks",
@@ -49,6 +51,21 @@ pub(super) fn routes() -> [Route; 12] {
             "block position transactionId time creator.mspId creator.name function operation value",
         ),
         table(
+            "deletions",
+            state::deletions,
+            "block position transactionId time creator.mspId creator.name function operation chaincode collection key parts",
+        ),
+        table(
+            "people",
+            people::people,
+            "name mspId standing units attributes notAfter serial isRecorded",
+        ),
+        table(
+            "person",
+            people::certificates,
+            "serial standing revocation.block units attributes notBefore notAfter identity firstBlock",
+        ),
+        table(
             "identities",
             identities::identities,
             "name mspId units notBefore notAfter serial id standing",
@@ -63,7 +80,7 @@ pub(super) fn routes() -> [Route; 12] {
             contracts::contracts,
             "name definition.version definition.sequence definition.endorsementPolicy definition.approved definition.missing proposed running",
         ),
-        table("configs", config::versions, "sequence block time signers"),
+        table("configs", config::versions, "sequence block time signers summary"),
         table("differences", config::differences, "path before after"),
         table(
             "nodes",
@@ -96,7 +113,8 @@ where
         scope.set("cursor", page.next.as_deref().unwrap_or_default());
         Answer::Ok((bytes, page.next.map(|_| scope)))
     };
-    let download = get(move |scope: Scope| async move {
+    let download = get(move |mut scope: Scope| async move {
+        answers::prepare(&mut scope);
         let permit = scope.open_stream()?;
         let file = if scope.is_partial { format!("{name}-partial") } else { name.to_owned() };
         let may_meet_gap = !scope.is_partial && !scope.shortfall().await?.gaps.is_empty();
@@ -173,6 +191,11 @@ fn is_formula(text: &str) -> bool {
 
 /// The value with each of the API's forms of bytes as one string.
 fn plain(value: &Value) -> Value {
+    // Other objects, such as a certificate's attributes, may have members of these names.
+    let mut names = value.as_object().into_iter().flat_map(|members| members.keys());
+    if names.any(|name| !["text", "json", "base64"].contains(&name.as_str())) {
+        return value.clone();
+    }
     match (value, value.get("text"), value["base64"].as_str()) {
         (_, Some(text), _) => text.clone(),
         (_, _, Some(encoded)) => format!("base64:{encoded}").into(),

@@ -11,6 +11,7 @@ use serde::Serialize;
 use serde_json::Value;
 use weft_api::ConsolePermission;
 
+use super::display::Extent;
 use super::{language, templates};
 use crate::app::App;
 use crate::scope::query_of;
@@ -18,6 +19,10 @@ use crate::sessions::{Visitor, cookie};
 
 pub(super) const LANGUAGE_COOKIE: &str = "weft-language";
 pub(super) const THEME_COOKIE: &str = "weft-theme";
+/// The parameter that shows a page without shortening any text.
+pub(super) const WHOLE: &str = "whole";
+/// The parameter with the cursors of earlier pages, separated by `~`. A cursor leads only forwards.
+pub(super) const TRAIL: &str = "trail";
 
 /// It has nothing of the network unless the person may read a channel.
 #[derive(Serialize)]
@@ -28,7 +33,15 @@ pub(crate) struct Frame {
     path: String,
     /// The path with its query.
     here: String,
+    /// Without [`WHOLE`] and [`TRAIL`], which only pages have.
     query: BTreeMap<String, String>,
+    /// Whether no text is shortened.
+    is_whole: bool,
+    /// The cursors of the pages that led to this one, the last one last.
+    trail: Vec<String>,
+    /// The path and the query of the page that the request came from.
+    #[serde(skip)]
+    referrer: Option<String>,
     is_posted: bool,
     person: Option<String>,
     has_login: bool,
@@ -82,6 +95,10 @@ impl Frame {
         let theme = ["light", "dark"]
             .into_iter()
             .find(|theme| cookie(headers, THEME_COOKIE) == Some(theme));
+        let mut query = BTreeMap::from_iter(query_of(uri.query()));
+        query.retain(|_, value| !value.is_empty());
+        let referrer =
+            headers.get(header::REFERER).and_then(|it| Uri::try_from(it.as_bytes()).ok());
         Self {
             language: language::choose(
                 cookie(headers, LANGUAGE_COOKIE).or(accepted).unwrap_or_default(),
@@ -89,10 +106,15 @@ impl Frame {
             theme: theme.unwrap_or("auto"),
             path: uri.path().to_owned(),
             here: uri.path_and_query().map(ToString::to_string).unwrap_or_default(),
-            query: query_of(uri.query())
-                .into_iter()
-                .filter(|(_, value)| !value.is_empty())
+            is_whole: query.remove(WHOLE).is_some(),
+            trail: query
+                .remove(TRAIL)
+                .iter()
+                .flat_map(|it| it.split('~'))
+                .map(str::to_owned)
                 .collect(),
+            query,
+            referrer: referrer.and_then(|uri| Some(uri.path_and_query()?.to_string())),
             is_posted: method == Method::POST,
             person: person.map(|person| person.name()),
             has_login: app.settings.has_login(),
@@ -108,8 +130,27 @@ impl Frame {
         self.query.get(name).map(String::as_str)
     }
 
+    pub(super) fn path(&self) -> &str {
+        &self.path
+    }
+
     pub(super) fn here(&self) -> &str {
         &self.here
+    }
+
+    /// Where a login leads. After a download the browser would stay on the login's page.
+    pub(super) fn after_login(&self) -> &str {
+        let is_download = self.path.ends_with(".csv") || self.path.ends_with("/proof");
+        match self.is_posted || is_download {
+            true => {
+                self.referrer.as_deref().filter(|it| it.starts_with("/channels/")).unwrap_or("/")
+            }
+            false => &self.here,
+        }
+    }
+
+    pub(super) fn extent(&self) -> Extent {
+        if self.is_whole { Extent::Whole } else { Extent::Brief }
     }
 
     pub(super) fn is_posted(&self) -> bool {

@@ -12,8 +12,11 @@ mod form;
 mod frame;
 pub(crate) mod fuzzing;
 mod language;
+mod outline;
+mod people;
 mod plot;
 mod proposals;
+mod state;
 mod templates;
 mod transactions;
 mod views;
@@ -28,6 +31,7 @@ use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::{MethodRouter, get};
 use serde_json::{Value, json};
 
+use self::display::Extent;
 pub(crate) use self::frame::{Frame, local_path};
 use self::frame::{LANGUAGE_COOKIE, THEME_COOKIE};
 use crate::app::App;
@@ -46,14 +50,16 @@ pub(crate) fn router() -> Router<Arc<App>> {
         ("/transactions/{transaction}/proof", get(transactions::proof)),
         ("/events", page("events", views::events)),
         ("/webhooks", page("webhooks", webhooks::show).post(webhooks::send)),
-        ("/state", page("state", views::state)),
-        ("/key", page("key", views::key)),
+        ("/state", page("state", state::keys)),
+        ("/deletions", page("deletions", state::deletions)),
+        ("/key", page("key", state::key)),
         ("/contracts", page("contracts", views::contracts)),
         ("/contracts/{chaincode}", get(form::open).post(form::send)),
         ("/config", page("config", views::config)),
         ("/certificates", page("certificates", views::certificates)),
-        ("/identities", page("identities", views::identities)),
-        ("/identities/{identity}", page("identity", views::identity)),
+        ("/identities", page("identities", people::all)),
+        ("/identities/{identity}", page("person", people::one)),
+        ("/person", page("person", people::one)),
         ("/audit", page("audit", views::audit)),
         ("/search", page("search", views::search)),
     ];
@@ -81,14 +87,13 @@ pub(crate) fn problem(frame: &Frame, problem: &Problem) -> Response {
     // After a redirect, the browser would no longer have what was typed into a form.
     let has_input = frame.is_posted() && frame.here().starts_with("/channels/");
     if problem.status() == StatusCode::UNAUTHORIZED && !has_input {
-        let back = if frame.is_posted() { "/" } else { frame.here() };
-        let back = serde_urlencoded::to_string([("back", back)]).unwrap_or_default();
+        let back = serde_urlencoded::to_string([("back", frame.after_login())]).unwrap_or_default();
         return Redirect::to(&format!("/login?{back}")).into_response();
     }
     frame.render("problem", problem.status(), json!({"problem": problem, "hasInput": has_input}))
 }
 
-fn page<F>(template: &'static str, view: fn(Scope) -> F) -> MethodRouter<Arc<App>>
+fn page<F>(template: &'static str, view: fn(Scope, Extent) -> F) -> MethodRouter<Arc<App>>
 where
     F: Future<Output = Answer<Value>> + Send + 'static,
 {

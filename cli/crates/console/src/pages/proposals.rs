@@ -33,6 +33,7 @@ fn content(answer: Answer<OpenProposals>, may_have_other_owners: bool) -> Value 
 mod tests {
     use weft_api::ProposalStatus;
     use weft_client::ClientError;
+    use weft_converge::review::{Effects, Review};
     use weft_types::ChannelId;
 
     use super::*;
@@ -62,7 +63,14 @@ mod tests {
             awaited: vec!["DeltaMSP".to_owned()],
             ..ProposalStatus::default()
         };
-        let proposal = OpenProposal::new(status, &ChannelId::new("trade").unwrap(), own_msp_id);
+        let awaits_own = status.awaited.iter().any(|msp_id| msp_id == own_msp_id);
+        let effects =
+            Effects { warnings: vec!["calls will fail".to_owned()], ..Effects::default() };
+        shown(Review { status, awaits_own, effects })
+    }
+
+    fn shown(review: Review) -> Value {
+        let proposal = OpenProposal::new(review, &ChannelId::new("trade").unwrap());
         content(Ok(OpenProposals { items: vec![proposal], unheard: Vec::new() }), true)
     }
 
@@ -91,6 +99,7 @@ mod tests {
             "CoreMSP",
             "Waiting for",
             "DeltaMSP",
+            "calls will fail",
             command,
         ] {
             rest = rest.split_once(text).unwrap_or_else(|| panic!("no {text} in {section}")).1;
@@ -104,6 +113,20 @@ mod tests {
         }
         for page in pages("en", seen_by("BoltMSP")) {
             assert!(!page.contains(AWAITED), "{page}");
+        }
+    }
+
+    #[test]
+    fn a_proposal_says_how_many_it_needs_and_one_that_waits_for_nobody_says_why() {
+        let of = |status| pages("en", shown(Review { status, ..Review::default() }));
+        let awaited = vec!["AcmeMSP".to_owned(), "BoltMSP".to_owned()];
+        for page in of(ProposalStatus { awaited, needed: Some(1), ..Default::default() }) {
+            assert!(page.contains("1 of these:"), "{page}");
+        }
+        for page in
+            of(ProposalStatus { rejected: vec!["BoltMSP".to_owned()], ..Default::default() })
+        {
+            assert!(page.contains("Rejected by") && !page.contains("Waiting for"), "{page}");
         }
     }
 

@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use minijinja::value::{Kwargs, Serde};
-use minijinja::{AutoEscape, Environment, Error, ErrorKind, Value, escape_formatter};
+use minijinja::{AutoEscape, Environment, Error, ErrorKind, State, Value, escape_formatter};
+use regex::Regex;
 use weft_client::inspect::explain;
 use weft_crypto::sha256_parts;
-use weft_index::Time;
 use weft_types::ValidationCode;
 
-use super::{display, language};
+use super::display::{self, Extent};
+use super::language;
 
 /// Name, media type and content of the files that pages load.
 pub(super) const ASSETS: [(&str, &str, &str); 3] = [
@@ -28,8 +29,8 @@ macro_rules! templates {
 }
 
 const TEMPLATES: &[(&str, &str)] = templates!(
-    "audit" "block" "blocks" "certificates" "config" "contract" "contracts" "events" "home" "icons"
-    "identities" "identity" "key" "layout" "login" "overview" "parts" "problem" "proposals" "proposals-hint"
+    "audit" "block" "blocks" "certificates" "config" "contract" "contracts" "deletions" "events" "home"
+    "icons" "identities" "key" "keys" "layout" "lists" "login" "overview" "parts" "person" "problem" "proposals" "proposals-hint"
     "search" "state" "transaction" "transactions" "webhooks"
 );
 
@@ -74,11 +75,22 @@ fn environment(language: &'static str) -> Environment<'static> {
     });
     environment.add_function("url", url);
     environment.add_filter("exact", exact);
-    environment.add_filter("utc", |text: &str| Time::parse(text).map(|time| time.to_string()));
     environment.add_filter("number", number);
     environment.add_filter("size", size);
-    environment.add_filter("cut", cut);
-    environment.add_filter("cut_hashes", cut_hashes);
+    environment.add_filter("cut", |state: &State<'_, '_>, text: &str, count| {
+        cut(text, extent(state).most(count))
+    });
+    environment.add_filter("cut_key", |state: &State<'_, '_>, text: &str, count| {
+        cut_key(text, extent(state).most(count))
+    });
+    environment.add_function("most", |state: &State<'_, '_>, count: usize| {
+        extent(state).most(count).min(u32::MAX as usize)
+    });
+    environment.add_filter("in_words", in_words);
+    environment.add_filter("cut_hashes", |state: &State<'_, '_>, text: &str| match extent(state) {
+        Extent::Brief => cut_hashes(text),
+        Extent::Whole => text.to_owned(),
+    });
     environment.add_test("readable", |text: Value| {
         text.as_str().is_some_and(|text| !text.contains(display::is_hidden))
     });
@@ -129,6 +141,29 @@ fn size(bytes: f64) -> String {
         .find(|(_, factor)| bytes >= *factor)
         .unwrap_or(("B", 1.0));
     format!("{} {unit}", number(bytes / factor))
+}
+
+fn extent(state: &State<'_, '_>) -> Extent {
+    let is_whole = state.lookup("frame").and_then(|frame| frame.get_attr("isWhole").ok());
+    if is_whole.is_some_and(|it| it.is_true()) { Extent::Whole } else { Extent::Brief }
+}
+
+/// The first characters of a key. The start of its hash tells it from others with the same beginning.
+fn cut_key(key: &str, count: usize) -> String {
+    match cut(key, count) {
+        whole if whole == key => whole,
+        start => format!("{start} #{}", &sha256_parts([key]).to_string()[..8]),
+    }
+}
+
+/// A contract's error without the peer's names of its messages, and with the names of its `parameters`.
+fn in_words(error: &str, parameters: Option<Vec<String>>) -> String {
+    static MESSAGE: LazyLock<Result<Regex, regex::Error>> =
+        LazyLock::new(|| Regex::new(r"\b[A-Z_]+ failed: transaction ID: [0-9a-f]+: "));
+    let text = MESSAGE.as_ref().map_or(error.into(), |message| message.replace_all(error, ""));
+    (1..).zip(parameters.unwrap_or_default()).fold(text.into_owned(), |text, (number, name)| {
+        text.replacen(&format!("argument {number} of "), &format!("argument {name} of "), 1)
+    })
 }
 
 /// The first characters of a text.
@@ -230,16 +265,22 @@ mod tests {
             (json!({"blocksBehind": 1200}), "Blocks left: 1,200."),
             (json!({"isOtherLedger": true}), "This is another ledger"),
         ] {
-            for name in ["blocks", "transactions", "events", "identities"] {
-                let mut content = json!({"list": {"items": []}, "spaces": [], "organizations": []});
+            for (name, things) in [
+                ("blocks", "blocks"),
+                ("transactions", "transactions"),
+                ("events", "events"),
+                ("identities", "people"),
+            ] {
+                let mut content =
+                    json!({"list": {"items": []}, "contracts": [], "organizations": []});
                 let whole = page(name, content.clone());
-                assert!(whole.contains(&format!("No {name}")) && !whole.contains("partial"));
+                assert!(whole.contains(&format!("No {things}")) && !whole.contains("partial"));
                 content["shortfall"] = shortfall.clone();
                 let part = page(name, content);
                 for text in [banner, "CSV (partial)", "partial=true", "Nothing in the indexed"] {
                     assert!(part.contains(text), "{name}: no {text}");
                 }
-                assert!(!part.contains(&format!("No {name}")), "{name}");
+                assert!(!part.contains(&format!("No {things}")), "{name}");
             }
         }
     }
@@ -270,13 +311,24 @@ mod tests {
         });
         let frame = json!({"channel": "trade", "path": "/", "query": query, "may": []});
         let content =
-            json!({"frame": frame, "list": {"items": []}, "spaces": [], "organizations": []});
+            json!({"frame": frame, "list": {"items": []}, "contracts": [], "organizations": []});
         let html = render("transactions", "en", &content).unwrap();
         for value in
-            ["a\u{200b}", "b\u{200b}", "c\u{200b}", "2026-03-01T00:00:00.000", "2026-03-02T00:00"]
+            ["a\u{200b}", "b\u{200b}", "c\u{200b}", "2026-03-01T08:00:00+08:00", "2026-03-02"]
         {
             assert!(html.contains(&format!("value=\"{value}\"")), "{value}");
         }
+    }
+
+    #[test]
+    fn an_error_has_the_words_of_the_form() {
+        let names = Some(vec!["id".to_owned(), "size".to_owned()]);
+        assert_eq!(
+            in_words("argument 2 of Put: no number", names),
+            "argument size of Put: no number"
+        );
+        let refusal = "WRITE_BATCH_STATE failed: transaction ID: 0f1e: no such collection";
+        assert_eq!(in_words(refusal, None), "no such collection");
     }
 
     #[test]

@@ -7,24 +7,25 @@ use serde_json::{Value, json};
 use weft_index::read::{Page, Paging, Signer, Transaction, Write};
 use weft_index::{IndexError, Reader};
 
-use super::answers::run;
-use super::display;
+use super::answers::{contract_names, listed, run};
+use super::display::{self, Extent};
 use crate::operations::parameters::Answer;
-use crate::operations::{explanation, ledger, proof};
+use crate::operations::{explanation, ledger, pasted, proof};
+use crate::problem::Kind;
 use crate::scope::Scope;
 
 /// A transaction's page compares this many of its writes; it lists the keys of the others.
 const COMPARED_WRITES: usize = 50;
+/// A shorter id is the start of one, which a search finds.
+const ID_DIGITS: usize = 64;
 
-pub(super) async fn all(scope: Scope) -> Answer<Value> {
-    let list = list(&scope).await?;
-    let creator = scope.parse::<ledger::Transactions>()?.creator.unwrap_or_default();
-    let choices = scope.read(move |reader| {
-        Ok((reader.spaces()?, reader.call_names()?, reader.identity(&creator)?))
-    });
-    let (spaces, names, creator) = choices.await?;
+pub(super) async fn all(scope: Scope, _: Extent) -> Answer<Value> {
+    let list = listed(list(&scope).await)?;
+    let creator = scope.get("creator").unwrap_or_default().to_owned();
+    let choices = scope.read(move |reader| Ok((reader.call_names()?, reader.identity(&creator)?)));
+    let (names, creator) = choices.await?;
     Ok(json!({
-        "list": list, "spaces": spaces, "creator": creator,
+        "list": list, "contracts": contract_names(&scope).await?, "creator": creator,
         "functions": names.functions, "organizations": names.organizations,
     }))
 }
@@ -55,23 +56,49 @@ fn signers(reader: &mut Reader<'_>, one: &Transaction) -> Result<Vec<Signer>, In
     Ok(version.map(|found| found.signers).unwrap_or_default())
 }
 
-pub(super) async fn one(scope: Scope) -> Answer<Value> {
-    let mut found = run(&scope, explanation::transaction).await?;
+pub(super) async fn one(scope: Scope, extent: Extent) -> Answer<Value> {
+    let name = pasted::id(scope.get("transaction").unwrap_or_default());
+    let mut found = match run(&scope, explanation::transaction).await {
+        Err(problem)
+            if problem.status == 404
+                && name.len() < ID_DIGITS
+                && name.chars().all(|it| it.is_ascii_hexdigit()) =>
+        {
+            return Ok(
+                json!({"redirect": format!("/channels/{}/search?q={name}", scope.channel.id)}),
+            );
+        }
+        found => found?,
+    };
     let detail = &mut found.detail;
-    let (entries, writes): (Vec<_>, Vec<_>) =
-        std::mem::take(&mut detail.writes).into_iter().partition(has_no_value);
-    let entries: Vec<_> = entries.into_iter().map(|write| shown(write, false)).collect();
-    let writes = writes.into_iter().enumerate();
-    let writes: Vec<_> =
-        writes.map(|(number, write)| shown(write, number < COMPARED_WRITES)).collect();
+    let mut content = writes(std::mem::take(&mut detail.writes), extent);
     let response = detail.response.take().filter(|data| data.text.as_deref() != Some(""));
-    let payload = detail.event.as_ref().map(|event| display::listing(&event.payload));
+    content["response"] = json!(response.map(|data| display::listing(&data, extent)));
+    content["payload"] =
+        json!(detail.event.as_ref().map(|it| display::listing(&it.payload, extent)));
     let transaction = detail.transaction.clone();
-    let signers = scope.read(move |reader| signers(reader, &transaction)).await?;
-    Ok(json!({
-        "writes": writes, "entries": entries, "response": response.as_ref().map(display::listing),
-        "payload": payload, "signers": signers, "transaction": found,
-    }))
+    content["hasProof"] =
+        (!transaction.id.is_empty() && detail.original.is_none() && has_proofs(&scope)).into();
+    content["signers"] = json!(scope.read(move |reader| signers(reader, &transaction)).await?);
+    content["transaction"] = json!(found);
+    Ok(content)
+}
+
+/// Fabric's peers give no proofs. They are known by their lack of a board.
+fn has_proofs(scope: &Scope) -> bool {
+    let refused = Kind::Refused.describe().0;
+    !matches!(&*scope.channel.proposals.borrow(), Some(Err(problem)) if problem.status == refused)
+}
+
+/// Writes as a page shows them: those with values, and the `entries` without.
+pub(super) fn writes(all: Vec<Write>, extent: Extent) -> Value {
+    let (entries, writes): (Vec<_>, Vec<_>) = all.into_iter().partition(has_no_value);
+    let entries: Vec<_> = entries.into_iter().map(|write| shown(write, None)).collect();
+    let compared = |number: usize| (number < extent.most(COMPARED_WRITES)).then_some(extent);
+    let has_uncompared = writes.len() > extent.most(COMPARED_WRITES);
+    let writes =
+        writes.into_iter().enumerate().map(|(number, write)| shown(write, compared(number)));
+    json!({"writes": writes.collect::<Vec<_>>(), "entries": entries, "hasUncompared": has_uncompared})
 }
 
 /// Whether a write's composite key is all there is to see, as with an entry of a contract's index.
@@ -82,14 +109,16 @@ fn has_no_value(write: &Write) -> bool {
         && write.value.iter().chain(&write.before).all(display::is_blank)
 }
 
-fn shown(mut write: Write, is_compared: bool) -> Value {
+/// Without an extent, its value is left out.
+fn shown(mut write: Write, extent: Option<Extent>) -> Value {
     let before = write.before.take();
     let value = write.value.take();
     let is_put = write.operation == "put";
     let is_new = is_put && value.is_some() && before.is_none() && !write.is_before_unknown;
-    let listing = is_compared
-        .then(|| display::change(before.as_ref(), value.as_ref(), is_put, write.is_before_unknown));
-    json!({"write": write, "listing": listing.flatten(), "isNew": is_new})
+    let values = [before.as_ref(), value.as_ref()];
+    let listing =
+        extent.and_then(|it| display::change(values, is_put, write.is_before_unknown, it));
+    json!({"write": write, "listing": listing, "isNew": is_new})
 }
 
 /// Unlike the API's route, it shows a failure as a page.

@@ -4,7 +4,8 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Redirect, Response};
 use serde_json::{Value, json};
 
-use super::answers::render;
+use super::answers::{contract_names, prepare, render};
+use super::display::Extent;
 use super::fields::{Body, Fields};
 use super::frame::Frame;
 use crate::operations::parameters::{Answer, Nothing};
@@ -13,16 +14,17 @@ use crate::problem::Problem;
 use crate::scope::Scope;
 use crate::sessions::random_text;
 
-pub(super) async fn show(scope: Scope) -> Answer<Value> {
+pub(super) async fn show(scope: Scope, _: Extent) -> Answer<Value> {
     let list = webhooks::list(scope.clone(), Nothing {}).await?;
-    let spaces = scope.read(|reader| reader.spaces()).await?;
+    let contracts = contract_names(&scope).await?;
     let key = random_text().map_err(Problem::internal)?;
     let allowed = &scope.app.settings.webhooks.allow;
-    Ok(json!({"list": list, "spaces": spaces, "allowed": allowed, "key": key}))
+    Ok(json!({"list": list, "contracts": contracts, "allowed": allowed, "key": key}))
 }
 
 pub(super) async fn send(frame: Frame, mut scope: Scope, body: Body) -> Answer<Response> {
     let fields = Fields::read(body)?;
+    prepare(&mut scope);
     scope.is_partial = true;
     if fields.one("mode") == "create" {
         return create(&frame, scope, &fields).await;
@@ -44,9 +46,9 @@ pub(super) async fn send(frame: Frame, mut scope: Scope, body: Body) -> Answer<R
 /// The answer is the page itself, because no request but this form gets the secret.
 async fn create(frame: &Frame, scope: Scope, fields: &Fields) -> Answer<Response> {
     // Before the change, so that no failure afterwards loses the secret.
-    let before = show(scope.clone()).await?;
+    let before = show(scope.clone(), frame.extent()).await?;
     let creation = add(scope.clone(), fields).await;
-    let mut content = show(scope.clone()).await.unwrap_or(before);
+    let mut content = show(scope.clone(), frame.extent()).await.unwrap_or(before);
     let (status, name, outcome) = match creation {
         Ok(Creation::Created(webhook)) => (StatusCode::OK, "created", json!(webhook)),
         Ok(Creation::Twin(webhook)) => (StatusCode::CONFLICT, "twin", json!(webhook)),

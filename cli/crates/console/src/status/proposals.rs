@@ -1,6 +1,7 @@
 //! Reads a channel's open proposals at the board of one of the organization's peers. Requests get the
 //! last result, so that a peer that hangs delays no page, and readers add no load.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,6 +9,8 @@ use weft_base::report;
 use weft_client::{Board, ClientError, Peer};
 use weft_config::Bundle;
 use weft_converge::proposals;
+use weft_converge::review::Reviewer;
+use weft_model::channel_config::seats;
 use weft_protos::board::Request;
 use weft_types::ChannelId;
 
@@ -90,10 +93,37 @@ async fn ask_peer(
     let is_shared =
         !answer.statements.is_empty() || may_have_other_owners(profile, &members, ordering_count);
     let listed = proposals::of_statements(answer.statements, Some(peer), &bundle).await?;
+    let definitions = match listed.open.is_empty() {
+        true => Ok(Vec::new()),
+        false => proposals::committed(peer, channel).await.map_err(|error| report(&error)),
+    };
+    let own = own_company(&bundle, profile);
+    let in_use = profile.contracts.get(channel.as_str());
+    let reviewer = Reviewer {
+        bundle: &bundle,
+        definitions: definitions.as_deref().map_err(String::as_str),
+        is_own: &|msp_id| own.contains(msp_id),
+        // A profile knows no names of objects, which are mostly those of their contracts.
+        object_of: &|name| {
+            in_use.is_none_or(|all| all.iter().any(|it| it == name)).then(|| name.to_owned())
+        },
+    };
     Ok(Some(KnownProposals {
-        open: listed.open.into_iter().map(|proposal| proposal.status).collect(),
+        open: listed.open.iter().map(|open| reviewer.review(open)).collect(),
         unheard: if is_shared { listed.unheard } else { Vec::new() },
     }))
+}
+
+/// The profile's organization, and all that a config names as one company with it.
+fn own_company(bundle: &Bundle, profile: &Profile) -> BTreeSet<String> {
+    let mut own = BTreeSet::from([profile.msp_id.clone()]);
+    for orderers in bundle.orderer().into_iter().flat_map(|group| group.orgs.values()) {
+        let members = seats::company_of(bundle, &orderers.org.msp_id);
+        if members.iter().any(|member| member.as_str() == profile.msp_id) {
+            own.extend(members.iter().chain([&orderers.org.msp_id]).map(ToString::to_string));
+        }
+    }
+    own
 }
 
 /// The ledger does not say who owns an organization. A sole owner's profile has every member's peers,

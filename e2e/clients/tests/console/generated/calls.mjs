@@ -11,9 +11,9 @@ const LARGE = 2 ** 40 + 1;
 export async function callConsole(client, { known, hook }) {
     for (const { method, route, operationId, parameters } of client.operations) {
         if (method === 'get' && !route.includes('/streams/')) {
-            // `key` is optional only because `privateKey` may take its place.
+            // `key` and `identity` are optional only because others may take their places.
             const isNeeded = (one) =>
-                (one.required || one.name === 'key') && one.name !== 'channel';
+                (one.required || ['key', 'identity'].includes(one.name)) && one.name !== 'channel';
             const required = parameters.filter(isNeeded);
             const given = required.map(({ name }) => [name, known[name] ?? assert.fail(name)]);
             await client.call(operationId, Object.fromEntries(given));
@@ -51,6 +51,7 @@ export async function callConsole(client, { known, hook }) {
     ]) {
         const key = unique('key');
         const put = { function: 'Put', arguments: [key, argument], endorsers: ['Org1MSP'] };
+        await client.call('dryRun', { chaincode }, { body: put });
         await client.call('submit', { chaincode, 'idempotency-key': key }, { body: put });
         const get = { function: 'Get', arguments: [key], transient: { unused: argument } };
         const { result } = await client.call('query', { chaincode }, { body: get });
