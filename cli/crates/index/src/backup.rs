@@ -163,7 +163,8 @@ fn page(
                 audit_columns!(),
                 " FROM console_audit WHERE number > ? AND number <= ? ORDER BY number LIMIT 512"
             ));
-            let found = connection.all(sql.bind(after).bind(last), |row| rows::read(row, AUDIT))?;
+            let found =
+                connection.some(sql.bind(after).bind(last), |row| rows::read(row, AUDIT))?;
             let next = match found.last().and_then(|fields| fields["number"].as_u64()) {
                 Some(after) => Step::Audit { after, last },
                 None => Step::Webhooks { after: String::new() },
@@ -176,7 +177,7 @@ fn page(
                 webhook_columns!(),
                 " FROM console_webhooks WHERE id > ? ORDER BY id LIMIT 512"
             ));
-            let found = connection.all(sql.bind(after), |row| rows::read(row, WEBHOOKS))?;
+            let found = connection.some(sql.bind(after), |row| rows::read(row, WEBHOOKS))?;
             let next = match found.last().and_then(|fields| fields["id"].as_str()) {
                 Some(id) => Step::Webhooks { after: id.to_owned() },
                 None => Step::End,

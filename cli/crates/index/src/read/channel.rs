@@ -16,7 +16,7 @@ use super::state::Space;
 use crate::chain::Chain;
 use crate::data::{Position, Time};
 use crate::error::IndexError;
-use crate::sql::{Cell, Connection, Sql};
+use crate::sql::{Cell, Connection, Rows, Sql};
 use crate::write::ACTIVITY_SECONDS;
 
 const SELECT_CONFIGS: &str =
@@ -241,16 +241,26 @@ impl Reader<'_> {
         chaincode: &str,
         sequence: i64,
     ) -> Result<Vec<Approval>, IndexError> {
-        let sql = self.sql(
-            "SELECT msp_id, block, position, definition FROM approvals
-             WHERE channel = ? AND chaincode = ? AND sequence = ? ORDER BY block, position",
-        );
-        self.connection.all(sql.bind(Cell::name(chaincode)).bind(sequence), |row| {
-            let msp_id = row.name();
-            let at = row.position();
-            let encoded = row.maybe_bytes().unwrap_or_default();
-            let definition = ApproveChaincodeDefinitionForMyOrgArgs::decode(encoded.as_slice());
-            Approval { msp_id, at, definition: definition.unwrap_or_default() }
-        })
+        let mut all: Vec<Approval> = Vec::new();
+        // One member's large approval would fill a result.
+        loop {
+            let sql = self.sql(
+                "SELECT msp_id, block, position, definition FROM approvals
+                 WHERE channel = ? AND chaincode = ? AND sequence = ? ORDER BY block, position, msp_id
+                 LIMIT 100000 OFFSET ?",
+            );
+            let sql = sql.bind(Cell::name(chaincode)).bind(sequence).bind(all.len());
+            let Rows { mut rows, is_cut, .. } = self.connection.query(sql)?;
+            all.extend(rows.iter_mut().map(|row| {
+                let msp_id = row.name();
+                let at = row.position();
+                let encoded = row.maybe_bytes().unwrap_or_default();
+                let definition = ApproveChaincodeDefinitionForMyOrgArgs::decode(encoded.as_slice());
+                Approval { msp_id, at, definition: definition.unwrap_or_default() }
+            }));
+            if !is_cut {
+                return Ok(all);
+            }
+        }
     }
 }

@@ -174,6 +174,15 @@ impl Connection {
         }
     }
 
+    /// The first rows of a statement, for a caller that goes on after them until there are none.
+    pub(crate) fn some<T>(
+        &mut self,
+        sql: Sql,
+        read: impl FnMut(&mut Row) -> T,
+    ) -> Result<Vec<T>, IndexError> {
+        Ok(self.query(sql)?.rows.iter_mut().map(read).collect())
+    }
+
     pub(crate) fn first(&mut self, sql: Sql) -> Result<Option<Row>, IndexError> {
         Ok(self.query(sql)?.rows.into_iter().next())
     }
