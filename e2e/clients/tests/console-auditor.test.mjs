@@ -163,6 +163,7 @@ test('in a browser', NEEDS_BROWSER, async (context) => {
             await press('Submit a transaction');
             await heading('Already committed');
             assert.equal(await kept(), count + 1);
+            assert.match(await textOf(api, '/audit?outcome=VALID'), /L1.*size.*: 3}/);
             await page.getByRole('link', { name: 'Open the transaction' }).click();
             await page.waitForURL(/transactions/);
             await page.goBack();
@@ -201,7 +202,10 @@ test('in a browser', NEEDS_BROWSER, async (context) => {
     );
 });
 
-test('a read-only console says that it is one', async () => {
+test('a console says that it is read-only, and offers only the proofs that exist', async () => {
     const api = await workplace.start(['--database', workplace.file('other.db'), '--read-only']);
     assert.match(await textOf(api, '/blocks'), /Read-only/);
+    await api.reaches(2);
+    const hasProof = async (at) => (await textOf(api, `/transactions/${at}`)).includes('/proof');
+    assert.deepEqual([await hasProof('0.0'), await hasProof('1.0')], [false, true]);
 });

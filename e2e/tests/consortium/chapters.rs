@@ -9,6 +9,7 @@ use anyhow::{Context, bail, ensure};
 use tokio::time::Instant;
 use weft_crypto::Certificate;
 use weft_e2e::page::checkout;
+use weft_e2e::programs;
 use weft_model::channel_config::seats;
 use weft_model::pki::rollover::Phase;
 use weft_types::seek::Position;
@@ -239,6 +240,9 @@ async fn approve(story: &Story, proposed: &str, approvers: &[&Company]) {
     assert_eq!(state == "is applied", approvers.is_empty(), "proposal {result}");
     if let Some(reader) = approvers.first() {
         story.read(reader, &format!("weft proposal show {id}")).await;
+        if *reader.programs.borrow() == programs().unwrap() {
+            super::console::assert_shows_alike(reader, id).await;
+        }
         assert!(story.read(reader, "weft proposal list").await.contains(id));
         let short =
             reader.shell(&format!("weft proposal approve {}", &id[..8]), 60).output().unwrap();

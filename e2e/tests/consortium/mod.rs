@@ -3,6 +3,7 @@
 
 mod chapters;
 mod company;
+mod console;
 mod handover;
 mod hostile;
 mod last_release;

@@ -113,11 +113,16 @@ fn mounted(server: &ApiServer) -> BTreeSet<String> {
     paths
 }
 
-/// The paths of the keys of Secrets in the settings.
+/// The paths of the keys of Secrets in the settings and the variables.
 fn needed(server: &ApiServer) -> BTreeSet<String> {
-    let text = text(server, CONSOLE, key::CONSOLE_SETTINGS);
+    let mut text = text(server, CONSOLE, key::CONSOLE_SETTINGS);
+    for variable in list(&template(server)["spec"]["containers"][0]["env"]) {
+        text += &format!(" {}", variable["value"].as_str().unwrap());
+    }
     let is_secret = |word: &&str| {
-        word.starts_with("/etc/weft/identity/") || word.starts_with("/etc/weft/secrets/")
+        ["identity", "issued", "secrets"]
+            .iter()
+            .any(|it| word.starts_with(&format!("/etc/weft/{it}/")))
     };
     text.split_whitespace().filter(is_secret).map(str::to_owned).collect()
 }
@@ -138,10 +143,14 @@ async fn a_console_runs_with_the_keys_that_it_needs_and_no_others() {
     assert_eq!(reader.subject_ous(), ["client"]);
     assert!(!template(&server).to_string().contains("org1-user-admin"));
     assert_eq!(mounted(&server), needed(&server));
-    assert_eq!(mounted(&server).len(), 9, "two identities and a token");
+    assert_eq!(
+        mounted(&server).len(),
+        10,
+        "two identities, a token and the record of certificates"
+    );
 
     let template = template(&server);
-    let token = &template["spec"]["volumes"][4]["projected"]["sources"][0]["secret"];
+    let token = &template["spec"]["volumes"][5]["projected"]["sources"][0]["secret"];
     assert_eq!(token["optional"], true, "deleting its Secret revokes a token");
     assert_eq!(template["spec"]["automountServiceAccountToken"], false);
     assert_eq!(template["spec"]["containers"][0]["image"], "weft-operator:0.1.0");

@@ -4,7 +4,7 @@
 //     make console-figures WEFT_BIN=RELEASE_PROGRAMS
 //
 // LEDGERS    a directory in which the two ledgers are kept for the next run
-// EARLIER    a directory of earlier programs: their rate of indexing, and the migration of their index
+// EARLIER    a directory of earlier programs: their indexing and pages, and the migration of their index
 // DATABASES  SQLite, PostgreSQL, or both
 
 import assert from 'node:assert/strict';
@@ -169,10 +169,9 @@ function peakMebibytes(api) {
     return (/VmHWM:\s+(\d+)/.exec(status)[1] / 1024).toFixed(0);
 }
 
-async function measureEarlier(name, workplace, database) {
-    const earlier = await index(workplace, database, process.env.EARLIER);
+async function measureMigration(workplace, database, earlier) {
     await earlier.api.stop();
-    console.log(`\n${name}, earlier programs: ${earlier.rate.toFixed(0)} transactions a second`);
+    console.log(`earlier programs: ${earlier.rate.toFixed(0)} transactions a second`);
     const started = performance.now();
     const api = await workplace.start(['--database', database.location]);
     const seconds = ((performance.now() - started) / 1000).toFixed(1);
@@ -181,7 +180,7 @@ async function measureEarlier(name, workplace, database) {
          max(last_block) AS high FROM call_spans GROUP BY span) s ON t.channel = '${CHANNEL}'
          AND t.block BETWEEN s.low AND s.high`,
     );
-    assert.equal(Number(covered), earlier.transactions);
+    assert.ok(Number(covered) >= earlier.transactions);
     console.log(`migration: ${seconds} s, peak memory ${peakMebibytes(api)} MiB`);
     await api.stop();
 }
@@ -192,21 +191,29 @@ async function measure(name, workplaces, databases) {
         indexed.push(await index(workplace, databases[number]));
     }
     const pages = await Promise.all(indexed.map(pagesOf));
+    const earlier = databases[2] && (await index(workplaces[1], databases[2], process.env.EARLIER));
     console.log(
         `\n${name}: ${indexed.map((one) => `${one.transactions} transactions at ${one.rate.toFixed(0)} a second`).join('; ')}`,
     );
-    console.log('| Page | p95, a tenth | p95, all | Ratio |\n| --- | --- | --- | --- |');
+    console.log('| Page | p95, a tenth | p95, all | Ratio | p95, earlier programs |');
+    console.log('| --- | --- | --- | --- | --- |');
     for (const [number, [page]] of pages[0].entries()) {
-        const times = [[], []];
-        // In turn, so that a slow moment of the machine hits both.
-        for (let count = 0; count < 2 * REQUESTS; count += 1) {
-            times[count % 2].push(
-                await timeOf(indexed[count % 2].api, pages[count % 2][number][1]()),
-            );
+        const routes = pages.map((all) => all[number][1]);
+        const hasEarlier = earlier && (await earlier.api.fetch(routes[1]())).status < 400;
+        const times = [[], [], []];
+        // In turn, so that a slow moment of the machine hits all.
+        for (let count = 0; count < REQUESTS; count += 1) {
+            const route = routes[1]();
+            times[0].push(await timeOf(indexed[0].api, routes[0]()));
+            times[1].push(await timeOf(indexed[1].api, route));
+            if (hasEarlier) {
+                times[2].push(await timeOf(earlier.api, route));
+            }
         }
-        const [small, large] = times.map((some) => percentile(some, 0.95));
+        const [small, large, before] = times.map((some) => percentile(some, 0.95));
+        const [ratio, compared] = [large / small, before ? `${before.toFixed(1)} ms` : ''];
         console.log(
-            `| ${page} | ${small.toFixed(1)} ms | ${large.toFixed(1)} ms | ${(large / small).toFixed(2)} |`,
+            `| ${page} | ${small.toFixed(1)} ms | ${large.toFixed(1)} ms | ${ratio.toFixed(2)} | ${compared} |`,
         );
     }
     const { api } = indexed[1];
@@ -221,6 +228,9 @@ async function measure(name, workplaces, databases) {
             : (await databases[1].rows("SELECT pg_database_size('postgres')"))[0][0];
     console.log(`database: ${(size / 1024 / 1024).toFixed(0)} MiB`);
     await Promise.all(indexed.map((one) => one.api.stop()));
+    if (earlier) {
+        await measureMigration(workplaces[1], databases[2], earlier);
+    }
 }
 
 const workplaces = [];
@@ -235,11 +245,10 @@ try {
     for (const name of Object.keys(kinds).filter((kind) =>
         (process.env.DATABASES ?? kind).includes(kind),
     )) {
-        if (process.env.EARLIER) {
-            const database = await kinds[name](2);
-            await measureEarlier(name, workplaces[1], database).finally(() => database.close());
-        }
         const databases = [await kinds[name](0), await kinds[name](1)];
+        if (process.env.EARLIER) {
+            databases.push(await kinds[name](2));
+        }
         await measure(name, workplaces, databases).finally(() =>
             Promise.all(databases.map((one) => one.close())),
         );

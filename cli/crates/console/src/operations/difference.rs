@@ -357,6 +357,15 @@ mod tests {
     }
 
     #[test]
+    fn an_added_organization_has_its_fingerprint() {
+        let after = Network::new(2, 1);
+        let mut before = after.clone();
+        before.orgs.pop();
+        let added = between(&before, &after, &[]).into_iter().find_map(|one| one.after).unwrap();
+        assert!(added.starts_with("Org2MSP (fingerprint "), "{added}");
+    }
+
+    #[test]
     fn a_change_that_the_view_hides_is_a_difference() {
         let mut before = Network::new(1, 1);
         before.orgs[0].revoke(&[]);

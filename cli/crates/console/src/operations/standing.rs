@@ -409,6 +409,16 @@ pub(super) mod tests {
     }
 
     #[test]
+    fn an_expiry_hides_no_revocation() {
+        let mut network = Network::new(1, 1);
+        let old = network.org(1).identity_valid("old", NodeRole::Client, EXPIRED);
+        let forgotten = judged(&[version(&network, 0)], &old);
+        assert_eq!(forgotten.with_record(Some(Cause::OnPurpose)).standing, Standing::Revoked);
+        network.orgs[0].revoke(&[old.certificate().clone()]);
+        assert_eq!(judged(&[version(&network, 1)], &old).standing, Standing::Revoked);
+    }
+
+    #[test]
     fn a_revoked_intermediate_revokes_whom_it_certified() {
         let mut network = Network::new(1, 1);
         let owner = network.org(1).clone();

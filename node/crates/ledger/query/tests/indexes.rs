@@ -21,9 +21,9 @@ fn results_come_in_the_order_of_the_index() {
 
 #[test]
 fn a_bound_that_no_float_holds_loses_no_row() {
-    // Both numbers have one float. The stored one stands for 12345678901234567000.
+    // All three numbers have one float.
     let values = [r#"{"v":[12345678901234567890,1]}"#];
-    for condition in [r#""$lte":[12345678901234567890]"#, r#""$gte":[12345678901234566999,2]"#] {
+    for condition in [r#""$lte":[12345678901234567891,0]"#, r#""$gte":[12345678901234567000,2]"#] {
         let query = format!(r#"{{"selector":{{"v":{{{condition}}}}}}}"#);
         assert_eq!(keys(&ask(&values, &[], &query).unwrap()), "0");
         assert_eq!(keys(&ask(&values, &[index("v", r#"["v"]"#)], &query).unwrap()), "0");
