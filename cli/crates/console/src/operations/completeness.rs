@@ -110,6 +110,11 @@ impl Scope {
         gap.filter(|_| !self.is_partial).map_or(Ok(()), |gap| Err(of_gap(&gap)))
     }
 
+    /// The same for a gap that may hide the config that was in force after a block.
+    pub(crate) async fn allow_config_gap(&self, block: u64) -> Answer<()> {
+        self.allow_gap(self.read(move |reader| reader.config_gap(block)).await?)
+    }
+
     /// Ends a page of a list, newest first, before the first gap that it reaches. `cursor` began it,
     /// and `place` gives an item's block and the cursor after it.
     pub(crate) fn end_at_gap<T>(

@@ -216,7 +216,7 @@ pub(crate) async fn differences(
     let before = scope.read(move |reader| reader.config_at(limit)).await?.map(|(_, bundle)| bundle);
     let is_previous = before.as_ref().is_some_and(|one| one.sequence() + 1 == after.sequence());
     if from.is_some() {
-        allow_config_gap(&scope, limit).await?;
+        scope.allow_config_gap(limit).await?;
     } else if after.sequence() > 0 && !is_previous {
         let gaps = scope.read(|reader| reader.gaps()).await?;
         scope.allow_gap(gaps.into_iter().rfind(|gap| gap.first_block < block))?;
@@ -236,16 +236,11 @@ pub(crate) async fn differences(
 
 pub(super) async fn bundle_at(scope: &Scope, block: Option<u64>) -> Answer<(u64, Bundle)> {
     let block = block.unwrap_or(u64::MAX);
-    allow_config_gap(scope, block).await?;
+    scope.allow_config_gap(block).await?;
     match scope.read(move |reader| reader.config_at(block)).await? {
         Some(found) => Ok(found),
         None => Err(scope.missing("config in the index").await),
     }
-}
-
-/// Fails if a gap may hide the config that was in force after a block.
-pub(super) async fn allow_config_gap(scope: &Scope, block: u64) -> Answer<()> {
-    scope.allow_gap(scope.read(move |reader| reader.config_gap(block)).await?)
 }
 
 fn tree_of(bundle: &Bundle) -> Answer<GroupView> {

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use weft_index::read::{Identity, Page};
 use weft_index::{IndexError, Reader};
 
-use super::config::allow_config_gap;
 use super::issued::Record;
 use super::parameters::{Answer, Limit, paging};
 use super::pasted;
@@ -68,7 +67,7 @@ pub(crate) async fn identity(
     let Some(found) = scope.find(find).await? else {
         return Err(scope.missing("identity").await);
     };
-    allow_config_gap(&scope, u64::MAX).await?;
+    scope.allow_config_gap(u64::MAX).await?;
     Ok(found)
 }
 

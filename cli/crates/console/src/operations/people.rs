@@ -10,7 +10,6 @@ use weft_index::read::{Expiry, Identity, Name, Page, Paging};
 use weft_index::{IndexError, Reader, Time};
 use weft_model::pki::{Entry, stated_attributes};
 
-use super::config::allow_config_gap;
 use super::issued::Record;
 use super::parameters::{Answer, Limit, paging};
 use super::pasted;
@@ -130,7 +129,7 @@ pub(crate) async fn person(scope: Scope, wanted: OnePerson) -> Answer<Person> {
     let name = name_in(&scope, &wanted).await?;
     let directory = Directory::open(&scope).await;
     let found = scope.read(move |reader| directory.people(reader, &[name])).await?.pop();
-    allow_config_gap(&scope, u64::MAX).await?;
+    scope.allow_config_gap(u64::MAX).await?;
     match found {
         Some(person) => Ok(person),
         None => Err(scope.missing("person").await),

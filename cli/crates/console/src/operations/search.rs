@@ -148,7 +148,7 @@ impl Query {
             found.keys.splice(..0, if is_first { self.exact_keys(reader)? } else { Vec::new() });
             found.skips_key_types = skips_key_types;
         }
-        let serial = Some(serial_in(&id)).filter(|_| is_first && id.len() >= MIN_HASH_DIGITS);
+        let serial = (is_first && id.len() >= MIN_HASH_DIGITS).then(|| serial_in(&id));
         let mut exact = reader.identities_with(serial.as_slice())?;
         exact.extend(reader.identity(&id)?.filter(|_| is_first));
         if wants(ResultKind::People) {

@@ -10,7 +10,6 @@ use weft_ledger::Version;
 use weft_ledger::rwset::TxRwSet;
 use weft_protos::kvrwset::{KvRead, KvrwSet, RangeQueryInfo};
 
-use super::accesses::Read;
 use super::page::Page;
 use super::reader::Reader;
 use super::state::Space;
@@ -56,7 +55,7 @@ impl Reader<'_> {
         let deadline = Instant::now() + TIME_LIMIT;
         for read in self.reads(loser, 0, MAX_READS)?.items {
             let space = Space::of(&read.key);
-            let (writes, first_block) = self.writes_since(&read, loser)?;
+            let (writes, first_block) = self.writes_since(&read.key, read.version, loser)?;
             let version = read.version.map(|at| Version::new(at.block, at.position).to_proto());
             let reads = vec![KvRead { key: read.key.key, version }];
             let read = KvrwSet { reads, ..KvrwSet::default() };
@@ -103,14 +102,15 @@ impl Reader<'_> {
     /// can have seen it so.
     fn writes_since(
         &mut self,
-        Read { key, version }: &Read,
+        key: &Key,
+        version: Option<Position>,
         loser: Position,
     ) -> Result<(Vec<Written>, u64), IndexError> {
         let space = Space::of(key);
         let of_key = |reader: &Self| {
             space.bind(reader.sql(SELECT_WRITES)).then("AND key = ?").bind(Cell::name(&key.key))
         };
-        if let Some(version) = *version {
+        if let Some(version) = version {
             let sql = of_key(self).then("AND block = ? AND position = ? AND block < ? LIMIT 1");
             // A version may be made up, or be in a gap.
             if self.connection.first(sql.bind_position(version).bind(loser.block))?.is_none() {
