@@ -726,7 +726,9 @@ test('the pages', NEEDS_BROWSER, async (context) => {
         await cutOff(workplace, inner);
         await page.goto(home);
         // The verdict changes although the reader has selected it.
-        await main.locator('#health').selectText();
+        await page.evaluate(() =>
+            getSelection().selectAllChildren(document.getElementById('health')),
+        );
         await api.submit('Put', ['a', '1']);
         await api.submit('Put', ['b', '1']);
         await shows('peer0.org2 is behind. Missing blocks: 2.');
