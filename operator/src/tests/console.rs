@@ -266,7 +266,7 @@ async fn a_console_with_postgresql_has_no_volume() {
     assert_eq!(container["image"], "own:1");
     assert_eq!(container["readinessProbe"]["httpGet"]["scheme"], "HTTPS");
     assert_eq!(mounted(&server), needed(&server));
-    assert_eq!(mounted(&server).len(), 9, "one identity and five keys");
+    assert_eq!(mounted(&server).len(), 10, "one identity, five keys and the record");
     let settings = settings(&server);
     assert_eq!(settings.faults(), [""; 0]);
     assert_eq!(settings.limits.streams, 7);
