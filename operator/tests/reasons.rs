@@ -24,7 +24,7 @@ const SOURCES: [&str; 12] = [
 
 /// Words in CamelCase that are no reasons: kinds, words of conditions, functions of peers, a
 /// field of a Fabric CA's answer, and Kubernetes' own.
-const OTHER_WORDS: [&str; 20] = [
+const OTHER_WORDS: [&str; 21] = [
     "Cert",
     "Chaincode",
     "Channel",
@@ -40,6 +40,7 @@ const OTHER_WORDS: [&str; 20] = [
     "PersistentVolumeClaim",
     "PodInitializing",
     "PodScheduled",
+    "QueryChaincodeDefinitions",
     "QueryStoredPackages",
     "ReplicaFailure",
     "True",
