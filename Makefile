@@ -211,7 +211,7 @@ e2e: test-programs ## the end-to-end tests on the cluster of KUBECONFIG, or on o
 # What CI runs of them: installation, clients, the console, and a backup with its restore.
 e2e-core: test-programs
 	@$(STAGE) "cluster tests" e2e/cluster cluster_readme cluster_clients cluster_console \
-	  cluster_backup::a_bft_network_is_restored_beside_itself $(TESTS)
+	  cluster_backup::a_raft_network_is_restored_beside_itself $(TESTS)
 
 docs: ## build the manual as a searchable site, and check its links
 	@.ci/deps docs
@@ -251,13 +251,13 @@ verify-programs: test-programs
 	$(BIN)/weft-operator crd --check crds
 	$(BIN)/weft-operator crd --check charts/weft-operator/files/crds
 	$(BIN)/weft-operator docs --check docs/reference
-	python3 .ci/surface $(BIN)
-	e2e/bench/calls $(BIN)
-	$(BESIDE) e2e/bench/instructions $(BIN)/weft-instructions
+	$(STAGE) "public surface" python3 .ci/surface $(BIN)
+	$(STAGE) "calls of a transaction" e2e/bench/calls $(BIN)
+	$(STAGE) "instructions of a transaction" $(BESIDE) e2e/bench/instructions $(BIN)/weft-instructions
 	@# `make run` builds this crate without its feature `kube`, which the tests' build turns on.
-	$(BESIDE) cargo check --locked --quiet -p weft-api
-	$(BESIDE) $(CLIPPY)
-	$(BESIDE) python3 .ci/surface/doc_lints.py
+	$(STAGE) "weft-api without kube" $(BESIDE) cargo check --locked --quiet -p weft-api
+	$(STAGE) "Clippy" $(BESIDE) $(CLIPPY)
+	$(STAGE) "API docs" $(BESIDE) python3 .ci/surface/doc_lints.py
 
 check-no-kafka: deps ## type-check the node without Kafka
 	cargo check --locked -p weft-node --no-default-features
