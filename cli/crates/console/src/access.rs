@@ -40,6 +40,10 @@ pub(crate) struct Right {
 }
 
 impl Right {
+    fn covers(&self, chaincode: &str, function: &str) -> bool {
+        self.functions(chaincode).any(|name| name.is_none_or(|name| name == function))
+    }
+
     /// The functions that it has of a contract; `None` stands for all of them.
     fn functions<'a>(&'a self, chaincode: &'a str) -> impl Iterator<Item = Option<&'a str>> {
         let listed =
@@ -59,8 +63,16 @@ impl Grant {
         chaincode: &'a str,
         function: &str,
     ) -> Option<&'a Right> {
-        let covers = |name: Option<&str>| name.is_none_or(|name| name == function);
-        self.rights(permission).find(|right| right.functions(chaincode).any(covers))
+        self.rights(permission).find(|right| right.covers(chaincode, function))
+    }
+
+    /// A dry run shows what the identity of submits can read, and leaves no trace. So that same
+    /// identity must be allowed to query.
+    pub(crate) fn may_try(&self, chaincode: &str, function: &str) -> bool {
+        self.right(ConsolePermission::Submit, chaincode, function).is_some_and(|submit| {
+            self.rights(ConsolePermission::Query)
+                .any(|query| query.identity == submit.identity && query.covers(chaincode, function))
+        })
     }
 
     pub(crate) fn may(
@@ -185,6 +197,16 @@ mod tests {
         }
         assert!(grant.publishes("asset", "Put") && !grant.publishes("orders", "Any"));
         assert!(grant.may_some(Submit, "asset") && !grant.may_some(Query, "asset"));
+    }
+
+    #[test]
+    fn a_dry_run_needs_one_identity_that_may_query_and_submit() {
+        let may_try = |roles: &[ConsoleRole]| {
+            login("ada", &[]).grant(roles, "supply").unwrap().may_try("asset", "Put")
+        };
+        assert!(!may_try(&roles()));
+        assert!(!may_try(&roles()[..2]));
+        assert!(may_try(&roles()[2..]));
     }
 
     #[test]

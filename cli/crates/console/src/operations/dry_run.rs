@@ -16,6 +16,7 @@ use super::input::Call;
 use super::parameters::Answer;
 use super::request::{Input, Request, unless_undefined};
 use super::submission::CALL_TIMEOUT;
+use crate::problem::{Kind, Problem};
 use crate::scope::Scope;
 
 /// So many writes are compared with the state.
@@ -39,6 +40,11 @@ pub(crate) async fn dry_run(
     let request = Request { chaincode, input: Input::Ordered(call) };
     request.caller(&scope, ConsolePermission::Query)?;
     let actor = request.caller(&scope, ConsolePermission::Submit)?;
+    let [chaincode, function] = request.names();
+    if !scope.grant.may_try(chaincode, function) {
+        let detail = "a dry run needs Query and Submit with one identity, and your roles name two";
+        return Err(Problem::new(Kind::Forbidden, detail));
+    }
     let call = &request.resolve(&scope).await?.call;
     let id = &scope.channel.id;
     let endorse = |peer: Peer| async move { peer.gateway(id).endorse(call.clone()).await };

@@ -70,7 +70,10 @@ async fn describe(mut scope: Scope) -> Answer<Value> {
         let parameters =
             function.parameters.iter().filter(|_| Some(&function.name) == chosen.as_ref());
         let outlines: Vec<_> = parameters.map(|it| Outline::of(&described, &it.schema)).collect();
-        json!({"function": function, "outlines": outlines, "mayQuery": may_query, "maySubmit": may_submit})
+        json!({
+            "function": function, "outlines": outlines, "mayQuery": may_query, "maySubmit": may_submit,
+            "mayTry": may_submit && scope.grant.may_try(chaincode, &function.name),
+        })
     };
     Ok(json!({
         "contract": contract, "offers": functions.iter().map(offer).collect::<Vec<_>>(),
@@ -79,10 +82,8 @@ async fn describe(mut scope: Scope) -> Answer<Value> {
 }
 
 fn offer_of_any(scope: &Scope, chaincode: &str) -> Value {
-    json!({
-        "mayQuery": scope.grant.may_some(Query, chaincode),
-        "maySubmit": scope.grant.may_some(Submit, chaincode),
-    })
+    let [may_query, may_submit] = [Query, Submit].map(|it| scope.grant.may_some(it, chaincode));
+    json!({"mayQuery": may_query, "maySubmit": may_submit, "mayTry": may_query && may_submit})
 }
 
 pub(super) async fn send(frame: Frame, mut scope: Scope, body: Body) -> Answer<Response> {
