@@ -18,7 +18,7 @@ import { hostedProvider, Visitor } from './console/provider.mjs';
 const workplace = new Workplace();
 after(() => workplace.close());
 await workplace.up([
-    ...smallNetwork(),
+    ...smallNetwork({}, ['ada', 'ben']),
     object('Channel', 'payroll', { networkRef: 'demo', organizations: ['org1'] }),
     asset(),
 ]);
@@ -216,6 +216,22 @@ test('a role is read-only, and shows no private value, unless it allows more', a
             /price-of-the-vase|privateKey/,
             route,
         );
+    }
+});
+
+test('only a role with Audit sees the users who have signed nothing', async () => {
+    const names = async (api, route) => (await api.all(route)).map(({ name }) => name);
+    for (const route of ['/people', '/certificates']) {
+        assert.ok((await names(app, route)).includes('ben@org1'), route);
+        assert.ok(!(await names(reader, route)).includes('ben@org1'), route);
+    }
+    const ben = { organization: 'Org1MSP', name: 'ben@org1' };
+    const { serial } = await app.get('/person', ben);
+    assert.equal((await reader.request('/person', ben)).status, 404);
+    assert.equal((await reader.request('/transactions', { creator: ben.name })).status, 404);
+    for (const q of [serial, 'ben']) {
+        assert.match(JSON.stringify(await app.get('/search', { q })), /ben@org1/);
+        assert.doesNotMatch(JSON.stringify(await reader.get('/search', { q })), /ben@org1/);
     }
 });
 

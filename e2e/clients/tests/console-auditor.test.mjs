@@ -2,6 +2,7 @@
 // The console as an auditor uses it: conflicts and long lists on both databases, people, and forms.
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, test } from 'node:test';
@@ -133,6 +134,49 @@ test('a person is one, through a renewal and a revocation', async () => {
     assert.equal((await unaided.get('/search', { q: serial })).revocation.block, revocation.block);
     assert.match(await textOf(unaided, `/search?q=${serial}`), /A revocation list has/);
     await unaided.stop();
+});
+
+test('a certificate of the record is due before it expires, and a damaged record is reported', async () => {
+    const record = JSON.parse(fs.readFileSync(path.join(workplace.dir, 'org1/issued.json')));
+    const inDays = (days) => Math.floor(Date.now() / 1000) + days * 86_400;
+    const model = record.certificates.find(({ kind }) => kind === 'Signing');
+    for (const [name, notBefore] of Object.entries({ old: inDays(-85), brief: inDays(-1) })) {
+        const entry = { subject: `CN=${name}`, serial: `bb${notBefore}`, notAfter: inDays(5) };
+        record.certificates.push({ ...model, ...entry, notBefore });
+    }
+    const issued = workplace.file('due.json', JSON.stringify(record));
+    const database = workplace.file('index.db');
+    const api = await workplace.start(['--database', database, '--issued', issued]);
+    const due = (await api.all('/certificates')).filter(({ isDue }) => isDue);
+    assert.deepEqual(
+        due.map(({ name }) => name),
+        ['old'],
+    );
+    fs.writeFileSync(issued, '{"certificates": [');
+    const answer = await api.request('/people');
+    assert.equal(answer.status, 503);
+    await api.stop();
+});
+
+test("a made-up certificate with a person's name does not hide the real one", async () => {
+    const database = sqlite(workplace.file('index.db'));
+    const issued = workplace.file('none.json');
+    const api = await workplace.start(['--database', database.location, '--issued', issued]);
+    const standings = async () => {
+        const all = await api.all('/certificates');
+        return all.filter(({ name }) => name === 'ben@org1').map(({ standing }) => standing);
+    };
+    assert.deepEqual(await standings(), ['valid']);
+    const request = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 9000
+        -subj /CN=ben@org1 -keyout ${workplace.file('made-up.key')}`;
+    const pem = execFileSync('openssl', request.split(/\s+/), { stdio: 'pipe' });
+    await database.rows(
+        `INSERT INTO identities VALUES ('${CHANNEL}', 'made-up', 'Org1MSP', 'ben@org1', '[]', '01',
+         '2020-01-01T00:00:00.000Z', '2099-01-01T00:00:00.000Z', '${pem}', 1)`,
+    );
+    assert.deepEqual(await standings(), ['valid', 'untrusted']);
+    await database.rows("DELETE FROM identities WHERE identity = 'made-up'");
+    await api.stop();
 });
 
 test('in a browser', NEEDS_BROWSER, async (context) => {

@@ -419,6 +419,7 @@ test('the pages', NEEDS_BROWSER, async (context) => {
         const secret = await main.locator('#secret').innerText();
         await shows('Stopped', hook('erp'));
         assert.match(await fact(hook('erp'), 'Last failure').innerText(), /^20\d\d-.*410/);
+        assert.match(await fact(hook('erp'), 'Created by').innerText(), / 20\d\d-\d\d-\d\d/);
         assert.ok((await lines(main.locator('option'))).includes('invoices'), 'it has no state');
         const [stopped] = (await api.get('/webhooks')).items;
         const resumed = await api.get(`/webhooks/${stopped.id}/resume`, {}, { method: 'POST' });

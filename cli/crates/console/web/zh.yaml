@@ -490,7 +490,7 @@ Nothing found: 没有找到结果
 "Ledger only": "仅账本"
 "No people": "没有人员"
 "Only what the ledger shows is known": "只知道账本上显示的内容"
-"The console has no record of the certificates that {organization} has issued under this name. There may be others, which have signed nothing on this channel.": "控制台没有 {organization} 以此名称签发证书的记录。可能还有未在此通道签过名的其他证书。"
+"{organization} may have issued further certificates under this name, which have signed nothing on this channel. The console has no record of them, or no role of yours allows Audit.": "{organization} 可能还以此名称签发了未在此通道签过名的其他证书。控制台没有这些证书的记录，或者你的角色都不允许 Audit。"
 "Not used here": "未在此使用"
 "None of these certificates has created one on this channel.": "这些证书都没有在此通道创建过交易。"
 "Signed config updates": "签过名的配置更新"

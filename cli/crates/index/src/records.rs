@@ -1,6 +1,8 @@
 //! What the console keeps for itself: the audit log and the webhooks. Unlike the other tables, these
 //! cannot be built again from the ledger.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -305,6 +307,16 @@ impl Reader<'_> {
                 result: row.maybe_bytes().unwrap_or_default(),
             },
         }))
+    }
+
+    /// The times of the audit log's entries of one action, by their details.
+    pub fn times_of(&mut self, action: &str) -> Result<BTreeMap<String, Time>, IndexError> {
+        let sql = self.sql(
+            "SELECT detail, time FROM console_audit WHERE channel = ? AND action = ?
+             AND detail IS NOT NULL",
+        );
+        let all = self.connection.all(sql.bind(action), |row| (row.name(), row.time()))?;
+        Ok(all.into_iter().collect())
     }
 
     /// The channel's webhooks.

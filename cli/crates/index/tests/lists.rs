@@ -1,11 +1,16 @@
 //! The pages of a list have each of its items once, also where stored keys are shortened.
 
+use std::time::Duration;
+
+use weft_config::edit;
 use weft_index::IndexError;
 use weft_index::Time;
 use weft_index::read::{Expiry, KeyFilter, Name, Page, Paging, Space};
-use weft_testkit::Network;
-use weft_testkit::draft::Draft;
+use weft_testkit::draft::{CHANNEL, Draft};
+use weft_testkit::{Network, tx};
+use weft_types::TxFilter;
 use weft_types::ValidationCode::{BadCreatorSignature, DuplicateTxid, Valid};
+use weft_types::block::metadata;
 
 use crate::ledger::Ledger;
 
@@ -61,6 +66,32 @@ async fn certificates_that_expire_in_one_second_come_once_each() {
         let recorded = vec![Name::new("Org1MSP", &name), Name::new("Org1MSP", "unseen")];
         let names = all(|paging| reader.names("", recorded.clone(), paging));
         assert!(recorded.iter().all(|name| names.iter().filter(|it| *it == name).count() == 1));
+        Ok(())
+    };
+    ledger.read(check).await;
+}
+
+#[tokio::test]
+async fn config_versions_come_once_each_also_by_their_signer() {
+    let mut ledger = Ledger::new().await;
+    let mut bundle = ledger.network.bundle(CHANNEL);
+    let admin = ledger.network.orderer_org.admin.clone();
+    for seconds in 11..=30 {
+        let mut wanted = bundle.config().clone();
+        edit::set_batch_timeout(&mut wanted, Duration::from_secs(seconds)).unwrap();
+        let update = tx::config_update(&bundle, &wanted, &[&admin]);
+        let (last, orderer) = (ledger.blocks.last().unwrap(), &ledger.network.orderers[0].identity);
+        let (mut block, next) = tx::config_block(&bundle, last, &update, orderer);
+        metadata::set_filter(&mut block, TxFilter::from_codes(&[Valid]));
+        ledger.blocks.push(block);
+        bundle = next;
+    }
+    ledger.catch_up().await;
+    let check = move |reader: &mut weft_index::Reader<'_>| {
+        let name = admin.certificate().subject_cn().unwrap();
+        let signed = all(|paging| reader.configs_signed_by(name, None, paging));
+        assert!(signed.iter().map(|it| it.block).eq((1..=20).rev()));
+        assert!(all(|paging| reader.configs(paging)).iter().map(|it| it.block).eq((0..=20).rev()));
         Ok(())
     };
     ledger.read(check).await;

@@ -57,9 +57,9 @@ export const nodeContract = () =>
     });
 
 /** One orderer, one organization and the channel. */
-export const smallNetwork = (peers = {}) => [
+export const smallNetwork = (peers = {}, users = ['ada']) => [
     object('LedgerNetwork', 'demo', { ordering: { replicas: 1 } }),
-    organization('org1', { peers }),
+    organization('org1', { peers, users: users.map((name) => ({ name })) }),
     object('Channel', CHANNEL, { networkRef: 'demo', organizations: ['org1'] }),
 ];
 

@@ -275,7 +275,7 @@ pub enum ConsolePermission {
     Submit,
     /// Create, list and delete webhooks.
     Webhooks,
-    /// Read the audit log.
+    /// Read the audit log, and the organization's record of issued certificates.
     Audit,
 }
 

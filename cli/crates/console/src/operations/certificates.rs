@@ -12,6 +12,7 @@ use weft_index::{IndexError, Reader, Time};
 
 use super::issued::Record;
 use super::parameters::{Answer, List, paging};
+use super::renewals;
 use super::revocations::name_of;
 use super::standing::{self, Holder, Judgement, Known, holder};
 use crate::app::now;
@@ -56,7 +57,7 @@ pub(crate) struct Lifetime {
     pub usage: Usage,
     /// Its serial number, hexadecimal.
     pub serial: String,
-    /// When it becomes valid; `null` if only the record of issued certificates has it.
+    /// When it becomes valid; `null` if that is unknown.
     pub not_before: Option<Time>,
     /// When it expires.
     pub not_after: Time,
@@ -97,7 +98,7 @@ impl Lifetime {
             not_before,
             not_after,
             days_left: (left >= 0).then_some((left / DAY_MS).unsigned_abs()),
-            is_due: left < life.map_or(0, |life| DUE_MS.min(life / 5)),
+            is_due: left < life.map_or(DUE_MS, |life| DUE_MS.min(life / 5)),
             identity: None,
             may_be_renewed: found.is_only_on_ledger,
             judgement,
@@ -133,12 +134,12 @@ pub(crate) async fn certificates(scope: Scope, wanted: List) -> Answer<Page<Life
     let after = Expiry::before(&paging)?;
     let running = of_running(&scope);
     let survey = scope.channel.survey();
-    let record = Record::read(&scope).await;
+    let record = Record::read(&scope).await?;
     let list = move |reader: &mut Reader<'_>| {
         let mut known = with_config(reader, running)?;
         known.extend(of_record(&record));
         known.retain(|one| Some(one.place()) > after);
-        let Page { items, next } = reader.expiring(now(), &paging)?;
+        let Page { items, next } = renewals::current(reader, &survey, &paging)?;
         let seen = items.iter().filter_map(holder).map(|it| Found {
             is_only_on_ledger: true,
             ..Found::new(Usage::Identity, &it.msp_id, it.certificate)
@@ -168,7 +169,7 @@ fn of_record(record: &Record) -> impl Iterator<Item = Found<'_>> {
         name: entry.name().to_owned(),
         msp_id: record.msp_id().to_owned(),
         serial: entry.serial.clone(),
-        not_before: None,
+        not_before: entry.not_before().map(Time::from),
         not_after: entry.not_after().into(),
         is_only_on_ledger: false,
         known: Known::Recorded(entry),
@@ -185,7 +186,6 @@ fn add_identities(reader: &mut Reader<'_>, all: &mut [Lifetime]) -> Result<(), I
         let place = Expiry::new(one.not_after, &one.serial, &one.msp_id);
         let Some(identity) = identities.get(&place) else { continue };
         one.identity = Some(identity.signer.id.clone());
-        one.not_before = one.not_before.or(identity.not_before);
     }
     Ok(())
 }

@@ -139,6 +139,16 @@ pub(crate) async fn config(scope: Scope, AtBlock { block }: AtBlock) -> Answer<C
     })
 }
 
+impl Between {
+    /// A comparison backwards in time would report every revocation as lifted.
+    pub(crate) fn forwards(self) -> Self {
+        match self.from.zip(self.to) {
+            Some((from, to)) => Self { from: Some(from.min(to)), to: Some(from.max(to)) },
+            None => self,
+        }
+    }
+}
+
 pub(crate) async fn versions(scope: Scope, wanted: Versions) -> Answer<Page<Version>> {
     let Versions { signer, organization, limit, cursor } = wanted;
     if signer.is_none() && organization.is_some() {
@@ -202,15 +212,8 @@ fn may_hide_config(reader: &mut Reader<'_>, gap: Gap) -> Result<bool, IndexError
     Ok(has_more || reader.config_gap(gap.last_block)?.is_some())
 }
 
-pub(crate) async fn differences(
-    scope: Scope,
-    Between { from, to }: Between,
-) -> Answer<Page<Difference>> {
-    // A comparison backwards in time would report every revocation as lifted.
-    let (from, to) = match from.zip(to) {
-        Some((from, to)) => (Some(from.min(to)), Some(from.max(to))),
-        None => (from, to),
-    };
+pub(crate) async fn differences(scope: Scope, between: Between) -> Answer<Page<Difference>> {
+    let Between { from, to } = between.forwards();
     let (block, after) = bundle_at(&scope, to).await?;
     let limit = from.unwrap_or(block.saturating_sub(1));
     let before = scope.read(move |reader| reader.config_at(limit)).await?.map(|(_, bundle)| bundle);
@@ -224,7 +227,7 @@ pub(crate) async fn differences(
     // The first indexed config has none before it.
     let Some(before) = before else { return Ok(Page::whole(Vec::new())) };
     let trees = [tree_of(&before)?, tree_of(&after)?];
-    let record = Record::read(&scope).await;
+    let record = Record::read(&scope).await?;
     let compare = move |reader: &mut Reader<'_>| {
         let change = difference::Change::new([before, after], trees);
         let known = reader.identities_with(&change.serials())?;

@@ -28,8 +28,8 @@ use crate::scope::Scope;
 /// The most written keys whose policies are looked up.
 const MAX_KEYS: usize = 1000;
 
-const NOT_SHOWN: &str = "no write in the indexed blocks explains it: blocks may be missing, a private \
-    key may have expired, or the transaction has read too many keys";
+const NOT_SHOWN: &str = "the console did not find the write: blocks may be missing, a private key may \
+    have expired, or the search has reached its limit of keys or of time";
 
 /// A transaction with what it read and wrote.
 #[derive(Serialize, JsonSchema)]

@@ -44,7 +44,7 @@ pub(crate) struct JudgedIdentity {
 pub(crate) async fn identities(scope: Scope, wanted: Identities) -> Answer<Page<JudgedIdentity>> {
     let Identities { prefix, limit, cursor } = wanted;
     let survey = scope.channel.survey();
-    let record = Arc::new(Record::read(&scope).await);
+    let record = Arc::new(Record::read(&scope).await?);
     let list = move |reader: &mut Reader<'_>| {
         let page = reader.identities(&prefix.unwrap_or_default(), &paging(limit, cursor))?;
         Ok(Page { items: judged(reader, (&survey, &record), page.items)?, next: page.next })
@@ -59,7 +59,7 @@ pub(crate) async fn identity(
     OneIdentity { identity }: OneIdentity,
 ) -> Answer<JudgedIdentity> {
     let survey = scope.channel.survey();
-    let record = Arc::new(Record::read(&scope).await);
+    let record = Arc::new(Record::read(&scope).await?);
     let find = move |reader: &mut Reader<'_>| {
         let found = reader.identity(&pasted::id(&identity))?;
         Ok(judged(reader, (&survey, &record), found.into_iter().collect())?.pop())

@@ -27,6 +27,7 @@ pub(crate) mod pending;
 pub(crate) mod people;
 pub(crate) mod proof;
 pub(crate) mod proposals;
+mod renewals;
 pub(crate) mod repeats;
 mod request;
 mod revocations;

@@ -50,9 +50,8 @@ pub(crate) fn paging(limit: Option<Limit>, cursor: Option<String>) -> Paging {
 
 /// The period between the parameters `from` and `until`.
 pub(crate) fn period(from: Option<String>, until: Option<String>) -> Answer<Period> {
-    let [from, until] =
-        [("from", from), ("until", until)].map(|(name, text)| text.map(|it| moment(name, &it)));
-    let (from, until) = (from.transpose()?, until.transpose()?);
+    let from = from.map(|text| moment("from", &text)).transpose()?;
+    let until = until.map(|text| moment("until", &text)).transpose()?;
     // From a day until the same day would be no time at all.
     let end = until.map(|it| if it.is_day() && until == from { it.end } else { it.start });
     let period = Period { from: from.map(|it| it.start), until: end };

@@ -62,8 +62,9 @@ pub(crate) struct Named {
 pub(crate) struct Person {
     #[serde(flatten)]
     pub named: Named,
-    /// Whether the organization's record of issued certificates has the person. Otherwise only the
-    /// certificates that have signed on this channel are known, and there may be newer ones.
+    /// Whether the organization's record of issued certificates has the person, and a role allows
+    /// `Audit`. Otherwise only the certificates that have signed on this channel are shown, and there
+    /// may be newer ones.
     pub is_recorded: bool,
     #[serde(flatten)]
     pub certificate: Credential,
@@ -79,7 +80,7 @@ pub(crate) struct Credential {
     pub units: Vec<String>,
     /// The attributes that contracts read from it.
     pub attributes: BTreeMap<String, String>,
-    /// When it becomes valid; `null` unless it has signed on this channel.
+    /// When it becomes valid, if that is known.
     pub not_before: Option<Time>,
     /// When it expires.
     pub not_after: Option<Time>,
@@ -114,7 +115,7 @@ struct Directory {
 
 pub(crate) async fn people(scope: Scope, wanted: People) -> Answer<Page<Person>> {
     let People { prefix, limit, cursor } = wanted;
-    let directory = Directory::open(&scope).await;
+    let directory = Directory::open(&scope).await?;
     let list = move |reader: &mut Reader<'_>| {
         let further = directory.record.names();
         let names = reader.names(&prefix.unwrap_or_default(), further, &paging(limit, cursor))?;
@@ -127,7 +128,7 @@ pub(crate) async fn people(scope: Scope, wanted: People) -> Answer<Page<Person>>
 
 pub(crate) async fn person(scope: Scope, wanted: OnePerson) -> Answer<Person> {
     let name = name_in(&scope, &wanted).await?;
-    let directory = Directory::open(&scope).await;
+    let directory = Directory::open(&scope).await?;
     let found = scope.read(move |reader| directory.people(reader, &[name])).await?.pop();
     scope.allow_config_gap(u64::MAX).await?;
     match found {
@@ -140,7 +141,7 @@ pub(crate) async fn person(scope: Scope, wanted: OnePerson) -> Answer<Person> {
 pub(crate) async fn certificates(scope: Scope, wanted: OnePerson) -> Answer<Page<Credential>> {
     let name = name_in(&scope, &wanted).await?;
     let paging = paging(wanted.limit, wanted.cursor);
-    let directory = Directory::open(&scope).await;
+    let directory = Directory::open(&scope).await?;
     let list = move |reader: &mut Reader<'_>| {
         let Page { items, next } = directory.sources(reader, &name, &paging)?;
         Ok(Page { items: directory.judged(reader, items)?, next })
@@ -184,7 +185,7 @@ pub(super) async fn creators(scope: &Scope, text: String) -> Answer<Creators> {
     if let Some(found) = scope.find(find).await? {
         return Ok(found);
     }
-    let record = Record::read(scope).await;
+    let record = Record::read(scope).await?;
     match record.of(record.msp_id(), pasted::bare(&text)).next() {
         Some(entry) => Ok(Creators::Person(entry.name().to_owned())),
         None => Err(scope.missing("person: give a whole name").await),
@@ -198,8 +199,8 @@ impl Named {
 }
 
 impl Directory {
-    async fn open(scope: &Scope) -> Self {
-        Self { survey: scope.channel.survey(), record: Record::read(scope).await }
+    async fn open(scope: &Scope) -> Answer<Self> {
+        Ok(Self { survey: scope.channel.survey(), record: Record::read(scope).await? })
     }
 
     fn people(&self, reader: &mut Reader<'_>, names: &[Name]) -> Result<Vec<Person>, IndexError> {
@@ -314,7 +315,7 @@ impl Credential {
                     .map(str::to_owned)
                     .collect(),
                 attributes,
-                not_before: None,
+                not_before: entry.not_before().map(Time::from),
                 not_after: Some(entry.not_after().into()),
                 identity: None,
                 first_block: None,

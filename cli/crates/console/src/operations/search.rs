@@ -90,7 +90,7 @@ pub(crate) async fn search(scope: Scope, wanted: Search) -> Answer<Found> {
     };
     let queries: Vec<Query> =
         texts.into_iter().filter(|text| !text.is_empty()).map(query).collect();
-    let record = Record::read(&scope).await;
+    let record = Record::read(&scope).await?;
     let first_with_results = move |reader: &mut Reader<'_>| {
         let mut all = queries.iter().map(|query| query.find(reader, &record));
         all.find(|found| !found.as_ref().is_ok_and(Found::is_empty)).transpose()

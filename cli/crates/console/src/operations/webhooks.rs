@@ -1,5 +1,7 @@
 //! Creates, lists, resumes and deletes webhooks. `deliveries` posts them.
 
+use std::collections::BTreeMap;
+
 use aws_lc_rs::hmac;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -8,9 +10,9 @@ use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq as _;
 use weft_api::ConsolePermission;
 use weft_crypto::{random_bytes, sha256};
-use weft_index::Position;
 use weft_index::read::{EventFilter, Page};
 use weft_index::records::{self, Action};
+use weft_index::{Position, Time};
 
 use super::idempotency::framed;
 use super::parameters::{Answer, Nothing};
@@ -22,6 +24,8 @@ use crate::scope::Scope;
 
 const MAX_WEBHOOKS: usize = 20;
 const MAX_TEXT_BYTES: usize = 2048;
+/// The action of a creation in the audit log.
+const CREATE: &str = "create-webhook";
 
 /// What a webhook posts.
 #[derive(Clone, Copy, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
@@ -131,6 +135,12 @@ pub(crate) async fn list(scope: Scope, _: Nothing) -> Answer<Page<Webhook>> {
     Ok(Page::whole(stored(&scope).await?.into_iter().map(Webhook::from).collect()))
 }
 
+/// When each webhook was created, by its id.
+pub(crate) async fn creation_times(scope: &Scope) -> Answer<BTreeMap<String, Time>> {
+    scope.require(ConsolePermission::Webhooks)?;
+    scope.read_unchecked(|reader| reader.times_of(CREATE)).await
+}
+
 pub(crate) async fn create(scope: Scope, _: Nothing, wanted: NewWebhook) -> Answer<Webhook> {
     add(scope, wanted, random_bytes::<32>().map_err(Problem::internal)?.to_vec()).await
 }
@@ -220,7 +230,7 @@ async fn add(scope: Scope, wanted: NewWebhook, secret: Vec<u8>) -> Answer<Webhoo
         is_retrying: false,
     };
     let answer = Webhook::with_secret(hook.clone());
-    let action = action(&scope, "create-webhook", &hook);
+    let action = action(&scope, CREATE, &hook);
     change(scope, move |records| {
         records.add_webhook(&action.channel, hook).and_then(|()| records.log(action))
     })

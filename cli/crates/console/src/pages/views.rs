@@ -74,10 +74,8 @@ pub(super) async fn config(mut scope: Scope, _: Extent) -> Answer<Value> {
         let fault = |_| Problem::bad_request(format!("parameter {name}: it must be a number"));
         scope.take(name).map(|text| text.parse::<u64>()).transpose().map_err(fault)
     };
-    let (from, block) = match (number("from")?, number("block")?) {
-        (Some(from), Some(block)) => (Some(from.min(block)), Some(from.max(block))),
-        other => other,
-    };
+    let between = config::Between { from: number("from")?, to: number("block")? };
+    let config::Between { from, to: block } = between.forwards();
     let mut shown = config::config(scope.clone(), config::AtBlock { block }).await?;
     let yaml = serde_yaml::to_string(&take(&mut shown.tree)).map_err(Problem::internal)?;
     let differences =

@@ -19,7 +19,10 @@ pub(super) async fn show(scope: Scope, _: Extent) -> Answer<Value> {
     let contracts = contract_names(&scope).await?;
     let key = random_text().map_err(Problem::internal)?;
     let allowed = &scope.app.settings.webhooks.allow;
-    Ok(json!({"list": list, "contracts": contracts, "allowed": allowed, "key": key}))
+    Ok(json!({
+        "list": list, "times": webhooks::creation_times(&scope).await?, "contracts": contracts,
+        "allowed": allowed, "key": key,
+    }))
 }
 
 pub(super) async fn send(frame: Frame, mut scope: Scope, body: Body) -> Answer<Response> {

@@ -11,7 +11,7 @@ use crate::sql::{Cell, Row, Sql};
 use crate::text;
 
 const SELECT: &str = "SELECT identity, msp_id, name, units, serial, not_before, not_after,
-    certificate, first_block FROM identities i WHERE channel = ?";
+    certificate, first_block FROM identities WHERE channel = ?";
 
 /// An identity in short.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -162,14 +162,9 @@ impl Reader<'_> {
         Ok(self.connection.all(sql, Identity::read)?.pop())
     }
 
-    /// The identities that expire from a time on, the first to expire first. A certificate counts as renewed,
-    /// and is left out, when the index has a later one of the same name and organization.
+    /// The identities that expire from a time on, the first to expire first.
     pub fn expiring(&mut self, from: Time, paging: &Paging) -> Result<Page<Identity>, IndexError> {
-        let sql = self.sql(SELECT).then(
-            "AND not_after >= ? AND NOT EXISTS (SELECT 1 FROM identities later
-             WHERE later.channel = i.channel AND later.name = i.name AND later.msp_id = i.msp_id
-             AND later.not_after > i.not_after)",
-        );
+        let sql = self.sql(SELECT).then("AND not_after >= ?");
         let order =
             ["AND (not_after, serial, msp_id) > (?, ?, ?)", "ORDER BY not_after, serial, msp_id"];
         self.by_expiry(sql.bind(from), order, paging)

@@ -58,6 +58,9 @@ pub struct Entry {
     kind: Kind,
     /// The key identifier of its CA, hexadecimal; empty if it names none.
     issuer: String,
+    /// In seconds since 1970; `None` if only its number and its end are known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    not_before: Option<i64>,
     /// In seconds since 1970.
     not_after: i64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -163,7 +166,8 @@ impl Register {
             let revoked = cause_in(lists, &serial);
             // Those releases gave a revoked user a new key unasked.
             let replaced = revoked == Some(Cause::OnPurpose) && first.revoked.is_none();
-            Entry { serial, not_after, revoked, replaced, kind: Kind::Unknown, ..first.clone() }
+            let (not_before, kind) = (None, Kind::Unknown);
+            Entry { serial, not_before, not_after, revoked, replaced, kind, ..first.clone() }
         });
         for entry in earlier.chain(present.iter().cloned()) {
             if self.certificates.iter().all(|known| known.serial != entry.serial) {
@@ -327,11 +331,17 @@ impl Entry {
                 LeafUsage::Encryption => Kind::Encryption,
             },
             issuer: certificate.aki().map(hex::encode).unwrap_or_default(),
+            not_before: Some(certificate.not_before().seconds()),
             not_after: certificate.not_after().seconds(),
             revoked: None,
             replaced: false,
             untrusted: false,
         }
+    }
+
+    /// When it becomes valid, unless an earlier release has recorded only its number.
+    pub fn not_before(&self) -> Option<Timestamp> {
+        self.not_before.map(Timestamp::from_seconds)
     }
 
     /// When it expires.
