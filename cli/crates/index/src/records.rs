@@ -309,13 +309,13 @@ impl Reader<'_> {
         }))
     }
 
-    /// The times of the audit log's entries of one action, by their details.
-    pub fn times_of(&mut self, action: &str) -> Result<BTreeMap<String, Time>, IndexError> {
+    /// When each webhook was created, by its id.
+    pub fn webhook_creations(&mut self) -> Result<BTreeMap<String, Time>, IndexError> {
         let sql = self.sql(
-            "SELECT detail, time FROM console_audit WHERE channel = ? AND action = ?
+            "SELECT detail, time FROM console_audit WHERE channel = ? AND action = 'create-webhook'
              AND detail IS NOT NULL",
         );
-        let all = self.connection.all(sql.bind(action), |row| (row.name(), row.time()))?;
+        let all = self.connection.all(sql, |row| (row.name(), row.time()))?;
         Ok(all.into_iter().collect())
     }
 

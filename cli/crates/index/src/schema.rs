@@ -12,7 +12,9 @@ const MIGRATIONS: &[&str] = &[include_str!("schema.sql"), include_str!("schema_2
 /// Indexes that are no part of a version: the releases without them keep them current all the same.
 const INDEXES: &str = "CREATE INDEX IF NOT EXISTS deletions
     ON writes (channel, chaincode, collection, block, position, number, time, key)
-    WHERE valid AND operation IN ('delete', 'purge')";
+    WHERE valid AND operation IN ('delete', 'purge');
+    CREATE INDEX IF NOT EXISTS webhook_creations ON console_audit (channel)
+    WHERE action = 'create-webhook'";
 
 /// Stands in a script for the days from 1970 to a transaction, which each database writes differently.
 const DAY_OF_TRANSACTION: &str = "day_of(t.time)";

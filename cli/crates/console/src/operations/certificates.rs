@@ -1,5 +1,6 @@
 //! The certificates that a channel depends on, by their expiry.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashSet};
 
 use bytes::Bytes;
@@ -180,7 +181,9 @@ fn of_record(record: &Record) -> impl Iterator<Item = Found<'_>> {
 /// Adds what the ledger knows of these certificates.
 fn add_identities(reader: &mut Reader<'_>, all: &mut [Lifetime]) -> Result<(), IndexError> {
     let serials: Vec<String> = all.iter().map(|one| one.serial.clone()).collect();
-    let identities = reader.identities_with(&serials)?;
+    let mut identities = reader.identities_with(&serials)?;
+    // A certificate that copies the number and the expiry of another comes later, and must not win.
+    identities.sort_by_key(|it| Reverse(it.first_block));
     let identities: BTreeMap<Expiry, _> = identities.iter().map(|it| (it.expiry(), it)).collect();
     for one in all {
         let place = Expiry::new(one.not_after, &one.serial, &one.msp_id);

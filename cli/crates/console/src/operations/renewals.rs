@@ -1,7 +1,7 @@
 //! Tells which of the ledger's certificates a later one has replaced.
 //!
 //! Any member can put a certificate with any name into a transaction, as an endorser. So a later
-//! certificate counts only if the channel trusts it.
+//! certificate counts only if the channel accepts it.
 
 use std::collections::BTreeMap;
 
@@ -9,15 +9,15 @@ use weft_index::read::{Identity, Name, Page, Paging};
 use weft_index::{IndexError, Reader};
 
 use super::issued::Record;
-use super::standing::{self, Known, Standing};
+use super::standing::{self, Known, Standing, holder};
 use crate::app::now;
 use crate::channel::Survey;
 
-/// So many of a name's last certificates are judged. If none is trusted, the earlier ones stay listed.
+/// So many of a name's last certificates are judged. If none is accepted, the earlier ones stay listed.
 const JUDGED_CERTIFICATES: usize = 8;
 
-/// The identities that are neither expired nor replaced, the first to expire first. The page may be longer
-/// than its limit.
+/// The readable identities that are neither expired nor replaced, the first to expire first. The page may
+/// be longer than its limit.
 pub(super) fn current(
     reader: &mut Reader<'_>,
     survey: &Survey,
@@ -41,15 +41,19 @@ fn unreplaced(
     survey: &Survey,
     mut all: Vec<Identity>,
 ) -> Result<Vec<Identity>, IndexError> {
+    all.retain(|one| holder(one).is_some());
     let first_ends: BTreeMap<_, _> = all.iter().rev().map(|it| (name(it), it.not_after)).collect();
     let mut later = Vec::new();
     for (name, first_end) in &first_ends {
         let last = reader.identities_of(name, &Paging::first(JUDGED_CERTIFICATES))?.items;
-        later.extend(last.into_iter().rev().filter(|it| it.not_after > *first_end));
+        let is_later = |it: &Identity| it.not_after > *first_end && holder(it).is_some();
+        later.extend(last.into_iter().rev().filter(is_later));
     }
     let known: Vec<Known<'_>> = later.iter().map(Known::of).collect();
     let judgements = standing::judge(reader, (survey, &Record::default()), known.iter())?;
-    let trusted = later.iter().zip(judgements).filter(|(_, it)| it.standing != Standing::Untrusted);
+    // A valid certificate is unknown while the index may lack the config in force.
+    let is_accepted = |standing| matches!(standing, Standing::Valid | Standing::Unknown);
+    let trusted = later.iter().zip(judgements).filter(|(_, it)| is_accepted(it.standing));
     let last_ends: BTreeMap<_, _> = trusted.map(|(it, _)| (name(it), it.not_after)).collect();
     all.retain(|one| last_ends.get(&name(one)).is_none_or(|end| one.not_after >= *end));
     Ok(all)

@@ -161,7 +161,8 @@ impl Known<'_> {
 
 /// `None` for an identity without a readable certificate.
 pub(super) fn holder(identity: &Identity) -> Option<Holder> {
-    let certificate = Certificate::from_pem(identity.certificate.as_ref()?).ok()?;
+    let certificate =
+        Certificate::from_channel_pem(identity.certificate.as_ref()?.as_bytes()).ok()?;
     Some(Holder { msp_id: identity.signer.msp_id.clone(), certificate, is_identity: true })
 }
 

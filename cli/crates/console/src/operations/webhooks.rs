@@ -24,8 +24,6 @@ use crate::scope::Scope;
 
 const MAX_WEBHOOKS: usize = 20;
 const MAX_TEXT_BYTES: usize = 2048;
-/// The action of a creation in the audit log.
-const CREATE: &str = "create-webhook";
 
 /// What a webhook posts.
 #[derive(Clone, Copy, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
@@ -138,7 +136,7 @@ pub(crate) async fn list(scope: Scope, _: Nothing) -> Answer<Page<Webhook>> {
 /// When each webhook was created, by its id.
 pub(crate) async fn creation_times(scope: &Scope) -> Answer<BTreeMap<String, Time>> {
     scope.require(ConsolePermission::Webhooks)?;
-    scope.read_unchecked(|reader| reader.times_of(CREATE)).await
+    scope.read_unchecked(|reader| reader.webhook_creations()).await
 }
 
 pub(crate) async fn create(scope: Scope, _: Nothing, wanted: NewWebhook) -> Answer<Webhook> {
@@ -230,7 +228,7 @@ async fn add(scope: Scope, wanted: NewWebhook, secret: Vec<u8>) -> Answer<Webhoo
         is_retrying: false,
     };
     let answer = Webhook::with_secret(hook.clone());
-    let action = action(&scope, CREATE, &hook);
+    let action = action(&scope, "create-webhook", &hook);
     change(scope, move |records| {
         records.add_webhook(&action.channel, hook).and_then(|()| records.log(action))
     })

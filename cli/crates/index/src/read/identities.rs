@@ -165,8 +165,10 @@ impl Reader<'_> {
     /// The identities that expire from a time on, the first to expire first.
     pub fn expiring(&mut self, from: Time, paging: &Paging) -> Result<Page<Identity>, IndexError> {
         let sql = self.sql(SELECT).then("AND not_after >= ?");
-        let order =
-            ["AND (not_after, serial, msp_id) > (?, ?, ?)", "ORDER BY not_after, serial, msp_id"];
+        let order = [
+            "AND (not_after, serial, msp_id) > (?, ?, ?)",
+            "ORDER BY not_after, serial, msp_id, first_block",
+        ];
         self.by_expiry(sql.bind(from), order, paging)
     }
 
@@ -176,11 +178,14 @@ impl Reader<'_> {
         name: &Name,
         paging: &Paging,
     ) -> Result<Page<Identity>, IndexError> {
-        let order =
-            ["AND (not_after, serial, msp_id) < (?, ?, ?)", "ORDER BY not_after DESC, serial DESC"];
+        let order = [
+            "AND (not_after, serial, msp_id) < (?, ?, ?)",
+            "ORDER BY not_after DESC, serial DESC, first_block",
+        ];
         self.by_expiry(name.narrow(self.sql(SELECT)), order, paging)
     }
 
+    /// Anybody can copy a serial number and an expiry, so the first that the ledger had comes first.
     fn by_expiry(
         &mut self,
         mut sql: Sql,
