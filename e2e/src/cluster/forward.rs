@@ -13,6 +13,10 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
+/// How often the tunnel to a ready pod is requested. Clients in the cluster need no tunnel, so its failure
+/// says nothing about the Service.
+const TUNNEL_ATTEMPTS: u32 = 5;
+
 /// Where connections end.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Target {
@@ -44,7 +48,11 @@ impl Forward {
                 let target = target.clone();
                 tokio::spawn(async move {
                     // The client sees that its connection ends, and tries again.
-                    let _ = carry(client, &namespace, target, stream).await;
+                    if let Err(error) = carry(client, &namespace, &target, stream).await
+                        && matches!(target, Target::Service(..))
+                    {
+                        eprintln!("a connection to {target:?} has ended: {error:#}");
+                    }
                 });
             }
         });
@@ -66,15 +74,25 @@ impl Drop for Forward {
 async fn carry(
     client: Client,
     namespace: &str,
-    target: Target,
+    target: &Target,
     mut stream: TcpStream,
 ) -> anyhow::Result<()> {
-    let (pod, port) = match target {
-        Target::Pod(pod, port) => (pod, port),
-        Target::Service(service, port) => (ready_pod(&client, namespace, &service).await?, port),
+    let pods: Api<Pod> = Api::namespaced(client.clone(), namespace);
+    let mut failures = 0;
+    let (pod, port, mut forward) = loop {
+        let (pod, port, attempts) = match target {
+            Target::Pod(pod, port) => (pod.clone(), *port, 1),
+            Target::Service(service, port) => {
+                (ready_pod(&client, namespace, service).await?, *port, TUNNEL_ATTEMPTS)
+            }
+        };
+        match pods.portforward(&pod, &[port]).await {
+            Ok(forward) => break (pod, port, forward),
+            Err(_) if failures + 1 < attempts => failures += 1,
+            Err(error) => return Err(error.into()),
+        }
+        sleep(Duration::from_millis(200)).await;
     };
-    let pods: Api<Pod> = Api::namespaced(client, namespace);
-    let mut forward = pods.portforward(&pod, &[port]).await?;
     let mut remote = forward.take_stream(port).context("no stream")?;
     tokio::select! {
         result = tokio::io::copy_bidirectional(&mut stream, &mut remote) => {
