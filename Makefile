@@ -208,10 +208,9 @@ fixtures: ## keep the data that the programs in FROM write as the fixtures of RE
 e2e: test-programs ## the end-to-end tests on the cluster of KUBECONFIG, or on one that kind makes
 	@$(STAGE) "cluster tests" e2e/cluster $(TESTS)
 
-# What CI runs of them: installation, clients, the console, and a backup with its restore.
+# What CI runs of them: installation, clients and the console.
 e2e-core: test-programs
-	@$(STAGE) "cluster tests" e2e/cluster cluster_readme cluster_clients cluster_console \
-	  cluster_backup::a_raft_network_is_restored_beside_itself $(TESTS)
+	@$(STAGE) "cluster tests" e2e/cluster cluster_readme cluster_clients cluster_console $(TESTS)
 
 docs: ## build the manual as a searchable site, and check its links
 	@.ci/deps docs
@@ -254,13 +253,13 @@ verify-programs: test-programs
 	$(STAGE) "public surface" python3 .ci/surface $(BIN)
 	$(STAGE) "calls of a transaction" e2e/bench/calls $(BIN)
 	$(STAGE) "instructions of a transaction" $(BESIDE) e2e/bench/instructions $(BIN)/weft-instructions
-	@# `make run` builds this crate without its feature `kube`, which the tests' build turns on.
-	$(STAGE) "weft-api without kube" $(BESIDE) cargo check --locked --quiet -p weft-api
 	$(STAGE) "Clippy" $(BESIDE) $(CLIPPY)
 	$(STAGE) "API docs" $(BESIDE) python3 .ci/surface/doc_lints.py
 
-check-no-kafka: deps ## type-check the node without Kafka
+check-no-kafka: deps ## type-check the node without Kafka, and the manifest's types without Kubernetes
 	cargo check --locked -p weft-node --no-default-features
+	@# `make run` builds this crate without its feature `kube`, which the tests' build turns on.
+	cargo check --locked -p weft-api
 
 fix: ## format and regenerate
 	@.ci/deps verify

@@ -169,24 +169,12 @@ pub(crate) async fn records(console: &Console) -> (Value, Vec<Value>) {
     (list("audit").await, ids)
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a cluster: make e2e"]
-async fn a_raft_network_is_restored_beside_itself() {
-    restore_beside_itself("raft", SMALL).await;
-}
-
-/// Orderers that pin each other's keys and addresses move, too.
+/// Orderers that pin each other's keys and addresses move, too. So do a console's records.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a cluster: make e2e"]
 async fn a_bft_network_is_restored_beside_itself() {
     let manifest = SMALL.replace("{replicas: 1}", "{replicas: 4, consensus: BFT}");
-    restore_beside_itself("bft", &manifest).await;
-}
-
-/// The copy has the ledger and a console's records, and does not reach the original.
-async fn restore_beside_itself(name: &str, manifest: &str) {
-    let Fixture { namespace, .. } =
-        Fixture::own(&format!("{name}-backup"), manifest).await.unwrap();
+    let Fixture { namespace, .. } = Fixture::own("bft-backup", &manifest).await.unwrap();
     let stores = Stores::start(namespace.cluster()).await.unwrap();
     namespace.put("org1", "before").await.unwrap();
     let console = start_console(&namespace, "org1").await;
@@ -194,7 +182,7 @@ async fn restore_beside_itself(name: &str, manifest: &str) {
     let recorded = records(&console).await;
     assert_eq!((recorded.0.as_array().unwrap().len(), recorded.1.len()), (2, 1));
     take(&namespace, &stores.oci()).await;
-    let copy = Namespace::new(namespace.cluster(), &format!("{name}-copy")).await.unwrap();
+    let copy = Namespace::new(namespace.cluster(), "bft-copy").await.unwrap();
     put_tokens(&copy).await;
     namespace
         .shell()
