@@ -166,7 +166,8 @@ impl Register {
             let revoked = cause_in(lists, &serial);
             // Those releases gave a revoked user a new key unasked.
             let replaced = revoked == Some(Cause::OnPurpose) && first.revoked.is_none();
-            let (not_before, kind) = (None, Kind::Unknown);
+            let not_before = None;
+            let kind = Kind::Unknown;
             Entry { serial, not_before, not_after, revoked, replaced, kind, ..first.clone() }
         });
         for entry in earlier.chain(present.iter().cloned()) {
