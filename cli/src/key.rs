@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
-use weft_crypto::PrivateKey;
+use weft_crypto::{PrivateKey, Suite};
 use weft_keyfile::PASSWORD_FILE;
 use weft_keyfile::pkcs8::{self, Cipher, Prf};
 
@@ -12,7 +12,7 @@ use crate::answer::{CommandError, save};
 /// Commands on key files.
 #[derive(Debug, Subcommand)]
 pub enum KeyCommand {
-    /// Encrypt a private key with SM4 (PKCS#8, PBES2), or give an encrypted one another password.
+    /// Encrypt a private key (PKCS#8, PBES2), or give an encrypted one another password.
     Encrypt(EncryptArgs),
     /// Decrypt a private key.
     Decrypt(DecryptArgs),
@@ -26,12 +26,12 @@ pub struct EncryptArgs {
     /// A file whose first line is the password. The key file names it, so that nodes, CAs and `weft` find it.
     #[arg(long, value_name = "FILE")]
     password_file: PathBuf,
-    /// The cipher. OpenSSL reads sm4-cbc alone.
-    #[arg(long, value_enum, default_value = "sm4-cbc")]
-    cipher: CipherName,
-    /// The function by which PBKDF2 derives the cipher's key from the password.
-    #[arg(long, value_enum, default_value = "hmac-sm3")]
-    prf: PrfName,
+    /// The cipher. When absent, sm4-cbc for a key of SM2, and aes-256-cbc for others. OpenSSL does not read sm4-gcm.
+    #[arg(long, value_enum)]
+    cipher: Option<CipherName>,
+    /// The function by which PBKDF2 derives the cipher's key from the password. When absent, hmac-sha256 with AES, and hmac-sm3 with SM4.
+    #[arg(long, value_enum)]
+    prf: Option<PrfName>,
     /// Iterations of PBKDF2.
     #[arg(long, value_name = "N", default_value_t = pkcs8::ITERATIONS)]
     #[arg(value_parser = clap::value_parser!(u32).range(1000..=i64::from(pkcs8::MAX_ITERATIONS)))]
@@ -60,6 +60,8 @@ struct Files {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum CipherName {
+    #[value(name = "aes-256-cbc")]
+    Aes256Cbc,
     Sm4Cbc,
     Sm4Gcm,
 }
@@ -97,18 +99,25 @@ fn encrypt(args: &EncryptArgs) -> Result<(), CommandError> {
     if !args.password_file.is_file() {
         return Err("the password must be in a regular file: nodes read it at each start".into());
     }
-    let cipher = match args.cipher {
-        CipherName::Sm4Cbc => Cipher::Sm4Cbc,
-        CipherName::Sm4Gcm => Cipher::Sm4Gcm,
-    };
-    let prf = match args.prf {
-        PrfName::Sm3 => Prf::HmacSm3,
-        PrfName::Sm3OpenSsl => Prf::HmacSm3OpenSsl,
-        PrfName::Sha256 => Prf::HmacSha256,
-    };
+    let (cipher, prf) = algorithms(key.suite(), args.cipher, args.prf);
     let block = pkcs8::encrypt(&key, password.as_bytes(), prf, args.iterations, cipher)?;
     let named = std::path::absolute(&args.password_file)?;
     args.files.write(&format!("{PASSWORD_FILE} {}\n{block}", named.display()))
+}
+
+/// The chosen algorithms, or else those of the key's suite.
+fn algorithms(suite: Suite, cipher: Option<CipherName>, prf: Option<PrfName>) -> (Cipher, Prf) {
+    let cipher = match (cipher, suite) {
+        (Some(CipherName::Aes256Cbc), _) | (None, Suite::P256Sha256) => Cipher::Aes256Cbc,
+        (Some(CipherName::Sm4Cbc), _) | (None, Suite::Sm2Sm3) => Cipher::Sm4Cbc,
+        (Some(CipherName::Sm4Gcm), _) => Cipher::Sm4Gcm,
+    };
+    let prf = match (prf, cipher) {
+        (Some(PrfName::Sha256), _) | (None, Cipher::Aes256Cbc) => Prf::HmacSha256,
+        (Some(PrfName::Sm3), _) | (None, Cipher::Sm4Cbc | Cipher::Sm4Gcm) => Prf::HmacSm3,
+        (Some(PrfName::Sm3OpenSsl), _) => Prf::HmacSm3OpenSsl,
+    };
+    (cipher, prf)
 }
 
 impl Files {
@@ -122,6 +131,14 @@ impl Files {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_key_is_encrypted_with_the_algorithms_of_its_suite() {
+        let p256 = |cipher| algorithms(Suite::P256Sha256, cipher, None);
+        assert_eq!(p256(None), (Cipher::Aes256Cbc, Prf::HmacSha256));
+        assert_eq!(p256(Some(CipherName::Sm4Gcm)), (Cipher::Sm4Gcm, Prf::HmacSm3));
+        assert_eq!(algorithms(Suite::Sm2Sm3, None, None), (Cipher::Sm4Cbc, Prf::HmacSm3));
+    }
 
     #[test]
     fn the_file_behind_a_link_is_replaced() {

@@ -86,7 +86,9 @@ pub fn start(name: Name, run: impl AsyncFnOnce(Cli) -> Result<(), CommandError>)
         Ok(cli) => cli,
         Err(error) => error.exit(),
     };
-    match key_tables::limit(std::env::var_os(key_tables::VARIABLE)) {
+    // Few commands read a cluster's LedgerNetwork, so all act as if it had `libraryCryptography`.
+    let usual = matches!(name, Name::KubectlWeft).then(|| "0".into());
+    match key_tables::limit(std::env::var_os(key_tables::VARIABLE).or(usual)) {
         Ok(limit) => weft_crypto::limit_key_tables(limit),
         Err(error) => {
             eprintln!("error: {error}");

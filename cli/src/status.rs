@@ -388,7 +388,7 @@ fn word(running: bool) -> &'static str {
 }
 
 /// What is not P256 throughout, in brackets.
-fn suites(CryptoEntry { network, tls, channels }: &CryptoEntry) -> String {
+fn suites(CryptoEntry { network, tls, channels, .. }: &CryptoEntry) -> String {
     if *network == CryptoSuite::P256 {
         return String::new();
     }

@@ -7,11 +7,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, bail, ensure};
+use weft_crypto::Suite;
 use weft_encryption::{DataKey, EncryptedKv, Header, HeaderError, Scope};
 use weft_files::{PRIVATE, durable};
 use weft_keystore::WrappingKeys;
 use weft_ledger::kv::Kv;
-use weft_settings::EncryptionScope;
+use weft_settings::{EncryptionScope, PeerSettings};
 
 /// The file with a store's wrapped data key. It is beside the database, whose files would keep
 /// the copy under an earlier key.
@@ -23,7 +24,14 @@ const TO_CHANGE: &str =
 
 /// What the settings ask for; by default, no encryption.
 #[derive(Default)]
-pub struct Encryption(Option<(Scope, WrappingKeys)>);
+pub struct Encryption(Option<Wanted>);
+
+struct Wanted {
+    /// For new stores. An existing store keeps its own.
+    suite: Suite,
+    scope: Scope,
+    keys: WrappingKeys,
+}
 
 /// Why a store cannot be used with the settings and the keys.
 pub enum Unusable {
@@ -44,8 +52,18 @@ impl From<Unusable> for io::Error {
 }
 
 impl Encryption {
-    /// Reads the keys.
-    pub fn load(settings: &weft_settings::Encryption) -> anyhow::Result<Self> {
+    /// Reads the keys of a peer, whose new stores get the suite of its certificate.
+    pub fn load(peer: &PeerSettings) -> anyhow::Result<Self> {
+        Self::with_suite(&peer.encryption, || {
+            Ok(weft_msp_folder::load_node_certificate(&peer.msp.dir)?.public_key().suite())
+        })
+    }
+
+    /// Reads the keys. `suite` is called only if the settings ask for encryption.
+    pub fn with_suite(
+        settings: &weft_settings::Encryption,
+        suite: impl FnOnce() -> anyhow::Result<Suite>,
+    ) -> anyhow::Result<Self> {
         let scope = match settings.scope {
             EncryptionScope::None => return Ok(Self(None)),
             EncryptionScope::PrivateData => Scope::PrivateData,
@@ -54,13 +72,13 @@ impl Encryption {
         let keys = WrappingKeys::open(&settings.key_file).with_context(|| {
             format!("failed to use encryption.keyFile {}", settings.key_file.display())
         })?;
-        Ok(Self(Some((scope, keys))))
+        Ok(Self(Some(Wanted { suite: suite()?, scope, keys })))
     }
 
     /// Gives a new store its data key.
     pub fn begin(&self, folder: &Path) -> anyhow::Result<()> {
-        let Some((scope, keys)) = &self.0 else { return Ok(()) };
-        write(folder, &DataKey::generate(*scope)?.wrap(keys.current())?)
+        let Some(Wanted { suite, scope, keys }) = &self.0 else { return Ok(()) };
+        write(folder, &DataKey::generate(*suite, *scope)?.wrap(keys.current())?)
     }
 
     /// Checks that the settings and the keys are those of a store.
@@ -75,7 +93,8 @@ impl Encryption {
     /// The store as the ledger uses it. From now on the current key wraps its data key; the lock of
     /// the open `store` keeps other processes from that file.
     pub fn apply(&self, folder: &Path, store: Arc<dyn Kv>) -> anyhow::Result<Arc<dyn Kv>> {
-        let (Some((key, position)), Some((_, keys))) = (self.data_key(read(folder)?)?, &self.0)
+        let (Some((key, position)), Some(Wanted { keys, .. })) =
+            (self.data_key(read(folder)?)?, &self.0)
         else {
             return Ok(store);
         };
@@ -86,12 +105,19 @@ impl Encryption {
         Ok(Arc::new(EncryptedKv::new(store, &key)))
     }
 
+    /// Whether a store is encrypted with SM4, although a new one would get AES.
+    pub fn has_earlier_cipher(&self, folder: &Path) -> bool {
+        let wanted = self.0.as_ref().map(|wanted| wanted.suite);
+        let found = read(folder).ok().flatten().map(|header| header.suite());
+        (wanted, found) == (Some(Suite::P256Sha256), Some(Suite::Sm2Sm3))
+    }
+
     /// As [`Header::open`]; `None` for a store that is not encrypted, and is not meant to be.
     fn data_key(&self, header: Option<Header>) -> anyhow::Result<Option<(DataKey, usize)>> {
-        let (header, (scope, keys)) = match (header, &self.0) {
+        let (header, Wanted { scope, keys, .. }) = match (header, &self.0) {
             (None, None) => return Ok(None),
             (Some(header), Some(wanted)) => (header, wanted),
-            (None, Some((scope, _))) => bail!(
+            (None, Some(Wanted { scope, .. })) => bail!(
                 "encryption.scope is {scope}, but it is not encrypted or has lost its file {HEADER}; {TO_CHANGE}"
             ),
             (Some(header), None) => {

@@ -64,7 +64,7 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     stores.settle()?;
     let packages = package_store(&settings, &identity).context("failed to open the packages")?;
     stores.shelf().packages.get_or_init(|| packages);
-    let encryption = Arc::new(Encryption::load(&settings.encryption)?);
+    let encryption = Arc::new(Encryption::load(&settings)?);
     stores.shelf().encryption.get_or_init(|| Arc::clone(&encryption));
     let own = (&tls, Vec::new());
     let mut copies = Port::start(&settings.backup, &settings.limits, own, stores.shelf()).await?;

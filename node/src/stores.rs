@@ -193,6 +193,9 @@ impl Stores for RocksStores {
         let store =
             RocksKv::open_marked(&path, self.shelf.columns, self.shelf.options.clone(), mark)?;
         self.shelf.opened(channel.as_str(), &store);
+        if self.encryption.has_earlier_cipher(&path) {
+            tracing::warn!(%channel, "the ledger is encrypted with SM4; a new ledger gets AES-256");
+        }
         let store = self.encryption.apply(&path, store);
         let store = store.map_err(|error| self.failed(&path, io::Error::other(error)))?;
         if let Some(unjoined) = unjoined {
@@ -325,7 +328,9 @@ mod tests {
             fs::write(&key_file, digits.repeat(32)).unwrap();
             let scope = weft_settings::EncryptionScope::All;
             let settings = weft_settings::Encryption { scope, key_file: key_file.clone() };
-            stores(folder.path()).encrypted(Encryption::load(&settings).unwrap())
+            let encryption =
+                Encryption::with_suite(&settings, || Ok(weft_crypto::Suite::P256Sha256));
+            stores(folder.path()).encrypted(encryption.unwrap())
         };
         let other = ChannelId::new("other").unwrap();
         for channel in [&id(), &other] {
@@ -349,7 +354,7 @@ mod tests {
             assert!(error.contains(expected), "{error}");
             assert!(start("b2").is_err(), "a key that fits no store");
         }
-        fs::write(&file, "weft SM4-GCM 2 all 9.0.0\n").unwrap();
+        fs::write(&file, "weft SM4-GCM 3 all 9.0.0\n").unwrap();
         assert!(format!("{:#}", start("a1").err().unwrap()).contains("9.0.0"));
         fs::write(&file, whole).unwrap();
         start("a1").unwrap().open(&other).unwrap();

@@ -34,7 +34,7 @@ impl Site {
         let options = stores::options(&settings.storage, Resources::of_process(&settings.limits));
         let stores = RocksStores::new(&settings.data_dir, PEER_COLUMNS, options).pruned(&pruning);
         stores.settle()?;
-        let stores = stores.encrypted(Encryption::load(&settings.encryption)?)?;
+        let stores = stores.encrypted(Encryption::load(&settings)?)?;
         Ok(Self { settings, stores, _lock: lock })
     }
 

@@ -63,6 +63,10 @@ impl Snapshot {
         });
         let (mut networks, invalid) = model::admissible(manifest);
         problems.extend(invalid);
+        // The limit is the process's, so it then holds for the operator's other networks too.
+        if networks.iter().any(|network| network.library_cryptography) {
+            weft_crypto::limit_key_tables(0);
+        }
         // Consoles run only in clusters, so only here do they need their users.
         for member in networks.iter_mut().flat_map(|network| &mut network.organizations) {
             let reader =

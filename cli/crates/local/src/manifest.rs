@@ -96,7 +96,12 @@ fn only_network(
 ) -> Result<LocalManifest, LocalError> {
     let (networks, Reading { manifest, others, .. }) = read;
     match <[Network; 1]>::try_from(networks) {
-        Ok([network]) => Ok(LocalManifest { network, manifest, others }),
+        Ok([network]) => {
+            if network.library_cryptography {
+                weft_crypto::limit_key_tables(0);
+            }
+            Ok(LocalManifest { network, manifest, others })
+        }
         Err(networks) => {
             let manifest = describe(files);
             Err(LocalError::Networks { manifest, count: networks.len(), others })

@@ -54,6 +54,7 @@ use crate::status::LedgerNetworkStatus;
 #[serde(rename_all = "camelCase")]
 #[schemars(deny_unknown_fields)]
 #[schemars(transform = numbers)]
+#[schemars(transform = rule("!has(self.libraryCryptography) || !self.libraryCryptography || ((!has(self.crypto) || self.crypto != 'GM') && (!has(self.ordering) || !has(self.ordering.consensus) || self.ordering.consensus != 'ProofOfStake'))", "libraryCryptography excludes GM and ProofOfStake, which only Weft's own code implements"))]
 pub struct LedgerNetworkSpec {
     /// The ordering service.
     #[serde(default)]
@@ -70,6 +71,11 @@ pub struct LedgerNetworkSpec {
     #[serde(default)]
     #[schemars(transform = fixed("the TLS of a network cannot change"))]
     pub standard_tls: bool,
+    /// Whether the network's programs leave all algorithms to libraries. It sets `limits.keyTables` to
+    /// 0, which costs CPU, and refuses GM and ProofOfStake, which only Weft's own code implements.
+    /// A change restarts the nodes, one at a time.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub library_cryptography: bool,
     /// Lifetimes of certificates, unless an organization says otherwise.
     #[serde(default)]
     pub certificates: CertificateSpec,

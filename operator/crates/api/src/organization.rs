@@ -103,7 +103,7 @@ pub struct PeersSpec {
     /// How the peers run; what is absent comes from the network's `node`.
     #[serde(default)]
     pub node: NodeSpec,
-    /// The peers encrypt their ledgers on disk with SM4-GCM; not when absent. A peer that has ledgers
+    /// The peers encrypt their ledgers on disk; not when absent. A peer that has ledgers
     /// does not start after this was added or removed, or with another scope.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encryption: Option<EncryptionSpec>,

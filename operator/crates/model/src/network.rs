@@ -58,6 +58,8 @@ pub struct Network {
     pub name: String,
     /// The ordering service.
     pub ordering: Ordering,
+    /// Whether the programs that work for it must do without Weft's tables of keys.
+    pub library_cryptography: bool,
     /// Where other owners' nodes are dialled, if not where they announce.
     pub addresses: Vec<AddressOverride>,
     /// Member organizations, in the manifest's order.

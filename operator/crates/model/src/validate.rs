@@ -28,6 +28,7 @@ mod addresses;
 mod checker;
 mod collections;
 mod console;
+mod cryptography;
 mod indexes;
 mod join;
 mod nodes;
@@ -148,6 +149,7 @@ impl Checker {
         let object = ObjectId::new(NETWORK, &network.name);
         self.name(&object);
         let certificates = self.certificates(&object, &network.spec, &network.spec.certificates);
+        self.library_cryptography(&object, &network.spec);
         let ordering = self.ordering(&object, &network.spec, certificates);
         let batch = self.batch(&object, &network.spec.batch);
         if let Some(from) = &network.spec.restore_from {
@@ -181,6 +183,7 @@ impl Checker {
         Some(Network {
             name,
             ordering: ordering?,
+            library_cryptography: network.spec.library_cryptography,
             addresses: network.spec.addresses.iter().cloned().map(dialled).collect(),
             organizations: organizations.into_iter().collect::<Option<_>>()?,
             channels: channels.into_iter().collect::<Option<_>>()?,
@@ -286,7 +289,10 @@ impl Checker {
         let above = ObjectId::new(NETWORK, &network.name);
         let above = Level { object: &above, field: "spec.node", spec: &network.spec.node };
         let own = Level { object: &object, field: "spec.peers.node", spec: &spec.peers.node };
-        let node = self.node(NodeKind::Peer, &above, &own);
+        let mut node = self.node(NodeKind::Peer, &above, &own);
+        if network.spec.library_cryptography {
+            self.without_key_tables(&own, &mut node);
+        }
         if storage::exposes_blocks(&spec.peers, &node) {
             let message =
                 "needs a keySecretRef, because these peers encrypt their blocks (`scope: All`)";

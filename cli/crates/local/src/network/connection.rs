@@ -46,6 +46,9 @@ pub struct CryptoEntry {
     pub tls: CryptoSuite,
     /// That of each channel's hashes, such as the ids of transactions.
     pub channels: BTreeMap<String, CryptoSuite>,
+    /// The manifest's `libraryCryptography`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub libraries: bool,
 }
 
 impl From<&Network> for CryptoEntry {
@@ -56,6 +59,7 @@ impl From<&Network> for CryptoEntry {
             network: crypto_of(network.suite()),
             tls: crypto_of(network.ordering.certificates.tls_suite),
             channels: channels.collect(),
+            libraries: network.library_cryptography,
         }
     }
 }
@@ -175,17 +179,21 @@ impl ConnectionFile {
         }
     }
 
-    /// Reads the file of a network.
+    /// Reads the file of a network, and limits this process to libraries if the network demands that.
     ///
     /// # Errors
     /// [`FileError`] when the file is there and cannot be read.
     pub fn load(layout: &Layout) -> Result<Option<ConnectionFile>, FileError> {
         let Some(text) = files::read(&layout.connection())? else { return Ok(None) };
-        FORMAT.read_json(&text).map(Some).map_err(|error| FileError {
+        let file: ConnectionFile = FORMAT.read_json(&text).map_err(|error| FileError {
             action: "read as a connection file",
             path: layout.connection(),
             source: std::io::Error::new(std::io::ErrorKind::InvalidData, error),
-        })
+        })?;
+        if file.crypto.libraries {
+            weft_crypto::limit_key_tables(0);
+        }
+        Ok(Some(file))
     }
 
     /// Writes the file of a network.

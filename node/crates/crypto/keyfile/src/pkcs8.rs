@@ -1,10 +1,12 @@
 //! PKCS#8 `EncryptedPrivateKeyInfo` (RFC 5958, 3) by PBES2 with PBKDF2 (RFC 8018, 6.2 and 5.2).
 //!
-//! Read and written: each [`Prf`] with each [`Cipher`]. Read as well: AES-128-CBC and AES-256-CBC.
+//! Read and written: each [`Prf`] with each [`Cipher`]. Read as well: AES-128-CBC.
 
 use std::num::NonZero;
 
-use aws_lc_rs::cipher::{self as aes, DecryptionContext, PaddedBlockDecryptingKey};
+use aws_lc_rs::cipher::{
+    self as aes, DecryptionContext, PaddedBlockDecryptingKey, PaddedBlockEncryptingKey,
+};
 use aws_lc_rs::pbkdf2;
 use weft_crypto::{KeyError, PrivateKey, RandomError, der, pem, random_bytes};
 use weft_gm::{sm3, sm4};
@@ -52,6 +54,8 @@ pub enum Prf {
 /// The cipher of PBES2.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cipher {
+    /// AES-256-CBC.
+    Aes256Cbc,
     /// SM4-CBC.
     Sm4Cbc,
     /// SM4-GCM with a nonce of 12 bytes and a tag of 16 (parameters as in RFC 5084, 3.2).
@@ -78,6 +82,9 @@ pub enum Pkcs8Error {
     /// The key is held elsewhere.
     #[error(transparent)]
     Key(KeyError),
+    /// AWS-LC failed.
+    #[error("failed to encrypt the key with AES")]
+    Aes,
     /// There is no salt.
     #[error(transparent)]
     Random(RandomError),
@@ -86,7 +93,7 @@ pub enum Pkcs8Error {
 /// `key` as a PEM block [`LABEL`].
 ///
 /// # Errors
-/// [`Pkcs8Error::Iterations`], [`Pkcs8Error::Key`], [`Pkcs8Error::Random`].
+/// [`Pkcs8Error::Iterations`], [`Pkcs8Error::Key`], [`Pkcs8Error::Aes`], [`Pkcs8Error::Random`].
 pub fn encrypt(
     key: &PrivateKey,
     password: &[u8],
@@ -97,18 +104,22 @@ pub fn encrypt(
     let mut plain = key.to_pkcs8_der().map_err(Pkcs8Error::Key)?;
     let salt: [u8; 16] = random_bytes().map_err(Pkcs8Error::Random)?;
     let derivation = Derivation { prf, salt: &salt, iterations: bounded(iterations.into())? };
-    let secret = derivation.key(password);
     let (scheme, ciphertext) = match cipher {
+        Cipher::Aes256Cbc => {
+            let secret = derivation.key::<32>(password);
+            let (iv, ciphertext) = aes_256_cbc_encrypt(&*secret, &plain).ok_or(Pkcs8Error::Aes)?;
+            (identifier(oid::AES256_CBC, &der::octet_string(&iv)), ciphertext)
+        }
         Cipher::Sm4Cbc => {
             let iv = random_bytes().map_err(Pkcs8Error::Random)?;
             (
                 identifier(oid::SM4_CBC, &der::octet_string(&iv)),
-                sm4::cbc_encrypt(&secret, &iv, &plain),
+                sm4::cbc_encrypt(&derivation.key(password), &iv, &plain),
             )
         }
         Cipher::Sm4Gcm => {
             let nonce = random_bytes().map_err(Pkcs8Error::Random)?;
-            let tag = sm4::Gcm::new(&secret).seal(&nonce, &[], &mut plain);
+            let tag = sm4::Gcm::new(&derivation.key(password)).seal(&nonce, &[], &mut plain);
             let parameters = der::sequence([der::octet_string(&nonce), der::integer(TAG as u64)]);
             (identifier(oid::SM4_GCM, &parameters), [&plain[..], &tag].concat())
         }
@@ -158,6 +169,17 @@ fn is_key_info(plain: &[u8]) -> bool {
     let mut all = Fields(plain);
     let has_fields = |mut info: Fields<'_>| info.next::<u8>().is_ok() && info.sequence().is_ok();
     all.sequence().is_ok_and(has_fields) && all.0.is_empty()
+}
+
+/// The random IV, and the ciphertext.
+fn aes_256_cbc_encrypt(key: &[u8], plain: &[u8]) -> Option<(Vec<u8>, Vec<u8>)> {
+    let key = aes::UnboundCipherKey::new(&aes::AES_256, key).ok()?;
+    // With room for the padding, so that no freed buffer has the plain text.
+    let mut data = Vec::with_capacity(plain.len() + aes::AES_256.block_len());
+    data.extend_from_slice(plain);
+    let context = PaddedBlockEncryptingKey::cbc_pkcs7(key).ok()?.encrypt(&mut data).ok()?;
+    let iv: &[u8] = (&context).try_into().ok()?;
+    Some((iv.to_vec(), data))
 }
 
 fn aes_cbc(

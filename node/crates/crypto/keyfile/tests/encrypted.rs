@@ -12,7 +12,7 @@ use weft_crypto::{KeyAlgorithm, PrivateKey, PublicKey, pem};
 use weft_keyfile::pkcs8::{self, Cipher, Pkcs8Error, Prf};
 
 const PASSWORD: &str = "口令 with spaces";
-const CIPHERS: [Cipher; 2] = [Cipher::Sm4Cbc, Cipher::Sm4Gcm];
+const CIPHERS: [Cipher; 3] = [Cipher::Aes256Cbc, Cipher::Sm4Cbc, Cipher::Sm4Gcm];
 
 /// A folder with the files `password` and `plain`, and the key in the latter.
 fn folder(kind: KeyAlgorithm) -> (TempDir, PrivateKey) {
@@ -61,8 +61,10 @@ fn keys_go_to_and_come_from_openssl() {
             let path = write(&folder, &by_openssl(&folder, &format!("-v2 {cipher}")));
             is_key(&weft_keyfile::read(&path).unwrap(), &key);
         }
-        write(&folder, &encrypted(&key, Prf::HmacSha256, Cipher::Sm4Cbc));
-        is_key(&openssl(&folder, "pkcs8 -in key -passin file:password"), &key);
+        for cipher in [Cipher::Aes256Cbc, Cipher::Sm4Cbc] {
+            write(&folder, &encrypted(&key, Prf::HmacSha256, cipher));
+            is_key(&openssl(&folder, "pkcs8 -in key -passin file:password"), &key);
+        }
     }
 }
 

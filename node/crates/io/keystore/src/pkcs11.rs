@@ -174,12 +174,13 @@ impl Signer for TokenKey {
 
 /// `CKM_AES_GCM`, as PKCS#11 has no mechanism for SM4.
 impl WrappingKey for TokenKey {
-    fn wrap_key(&self, associated: &[u8], key: &[u8]) -> Result<Vec<u8>, WrapError> {
+    fn wrap_key(&self, _: Suite, associated: &[u8], key: &[u8]) -> Result<Vec<u8>, WrapError> {
         Ok(token_gcm::seal(&self.connect()?, associated, key)?)
     }
 
     fn unwrap_key(
         &self,
+        _: Suite,
         associated: &[u8],
         wrapped: &[u8],
     ) -> Result<Option<Zeroizing<Vec<u8>>>, WrapError> {

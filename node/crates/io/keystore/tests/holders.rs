@@ -77,7 +77,10 @@ fn wrapping(folder: &Path, text: &str) -> Result<WrappingKeys, String> {
 /// What `old` has wrapped needs `old`, in any line.
 fn rotates(folder: &Path, old: &str, new: &str) {
     let keys = |text: &str| wrapping(folder, text).unwrap();
-    let header = DataKey::generate(Scope::All).unwrap().wrap(keys(old).current()).unwrap();
+    let header = DataKey::generate(weft_crypto::Suite::P256Sha256, Scope::All)
+        .unwrap()
+        .wrap(keys(old).current())
+        .unwrap();
     assert!(matches!(header.open(keys(new).all()), Err(HeaderError::WrongKey)));
     let both = keys(&format!("{new}\r\n\n{old}\n"));
     let (key, position) = header.open(both.all()).unwrap();
@@ -157,7 +160,10 @@ fn a_token() {
     assert!(wrapping(folder, &uri("object=P-256")).err().unwrap().contains("0 objects"));
 
     let keys = wrapping(folder, &first).unwrap();
-    let header = DataKey::generate(Scope::All).unwrap().wrap(keys.current()).unwrap();
+    let header = DataKey::generate(weft_crypto::Suite::P256Sha256, Scope::All)
+        .unwrap()
+        .wrap(keys.current())
+        .unwrap();
     forbid_decrypting("aes7");
     let error = header.open(keys.all()).err().unwrap().to_string();
     assert!(error.contains("KeyFunctionNotPermitted"), "{error}");

@@ -176,6 +176,14 @@ pub fn load_for_node(dir: &Path, msp_id: &MspId) -> Result<NodeFolder, FolderErr
     Ok(NodeFolder { definition, identity, warnings: reader.warnings.unwrap_or_default().take() })
 }
 
+/// The certificate that [`load_for_node`] signs with. It opens no key.
+///
+/// # Errors
+/// [`FolderError`] naming the file or directory that cannot be used.
+pub fn load_node_certificate(dir: &Path) -> Result<Certificate, FolderError> {
+    Reader { dir, warnings: Some(RefCell::default()) }.signing_certificate()
+}
+
 /// Reads the MSP in `dir`: all that is needed to validate identities.
 ///
 /// # Errors

@@ -3,11 +3,10 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use weft_crypto::{RandomError, random_bytes};
-use weft_gm::sm3::{self, Hmac};
-use weft_gm::sm4::{self, Gcm};
+use weft_crypto::{RandomError, Suite, random_bytes};
 use weft_ledger::kv::{Column, KvError};
-use zeroize::Zeroizing;
+
+use crate::secret::{Mac, Secret, Tag};
 
 /// Random bytes of each message. Two of 2⁶⁴ messages have the same with a probability of 2⁻⁶⁵.
 type Salt = [u8; 24];
@@ -16,7 +15,7 @@ type Salt = [u8; 24];
 /// output of another.
 #[derive(Clone, Copy)]
 pub(crate) enum Purpose {
-    /// The key and the nonce of a message.
+    /// The key of a message.
     Message = 0,
     /// The stored key of an entry.
     Entry = 1,
@@ -26,44 +25,43 @@ pub(crate) enum Purpose {
     Level = 3,
 }
 
-/// A secret.
-pub(crate) struct Cipher(Hmac);
+/// A message cannot be encrypted.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SealError {
+    #[error(transparent)]
+    Random(RandomError),
+    #[error("failed to encrypt {0} bytes")]
+    Cipher(usize),
+}
+
+/// A secret, and the forms of what it protects.
+pub(crate) struct Cipher(Secret);
 
 impl Cipher {
-    pub(crate) fn new(secret: &[u8]) -> Self {
-        Self(Hmac::new(secret))
+    pub(crate) fn new(suite: Suite, secret: &[u8]) -> Self {
+        Self(Secret::new(suite, secret))
     }
 
     /// Salt, ciphertext and tag.
-    pub(crate) fn seal(&self, associated: &[u8], plain: &[u8]) -> Result<Vec<u8>, RandomError> {
-        let salt: Salt = random_bytes()?;
-        let (gcm, nonce) = self.of_message(&salt);
-        let mut sealed = Vec::with_capacity(salt.len() + plain.len() + size_of::<sm4::Tag>());
+    pub(crate) fn seal(&self, associated: &[u8], plain: &[u8]) -> Result<Vec<u8>, SealError> {
+        let salt: Salt = random_bytes().map_err(SealError::Random)?;
+        let mut sealed = Vec::with_capacity(salt.len() + plain.len() + size_of::<Tag>());
         sealed.extend_from_slice(&salt);
         sealed.extend_from_slice(plain);
-        let tag = gcm.seal(&nonce, associated, &mut sealed[salt.len()..]);
-        sealed.extend_from_slice(&tag);
+        let tag = self.0.seal(&message_name(&salt), associated, &mut sealed[salt.len()..]);
+        sealed.extend_from_slice(&tag.ok_or(SealError::Cipher(plain.len()))?);
         Ok(sealed)
     }
 
     /// `None` unless [`Self::seal`] returned these bytes, under this secret and for `associated`.
     pub(crate) fn open(&self, associated: &[u8], sealed: &[u8]) -> Option<Vec<u8>> {
         let (salt, rest) = sealed.split_first_chunk()?;
-        let (ciphertext, tag) = rest.split_last_chunk()?;
-        let (gcm, nonce) = self.of_message(salt);
-        let mut plain = ciphertext.to_vec();
-        gcm.open(&nonce, associated, &mut plain, tag).ok().map(|()| plain)
-    }
-
-    fn of_message(&self, salt: &Salt) -> (Gcm, sm4::Nonce) {
-        let derived = Zeroizing::new(self.0.tag(&[&[Purpose::Message as u8], salt]));
-        let key: Zeroizing<sm4::Key> = Zeroizing::new(std::array::from_fn(|at| derived[at]));
-        (Gcm::new(&key), std::array::from_fn(|at| derived[key.len() + at]))
+        self.0.open(&message_name(salt), associated, rest)
     }
 
     /// The pseudonym of a name in a column. No column's name contains a zero.
-    pub(crate) fn tag(&self, purpose: Purpose, column: Column, name: &[u8]) -> [u8; sm3::LEN] {
-        self.0.tag(&[&[purpose as u8], column.name().as_bytes(), &[0], name])
+    pub(crate) fn tag(&self, purpose: Purpose, column: Column, name: &[u8]) -> Mac {
+        self.0.mac(&[&[purpose as u8], column.name().as_bytes(), &[0], name])
     }
 
     /// A value as it is stored under the stored key `key`.
@@ -89,6 +87,10 @@ impl Cipher {
         };
         self.open(&location(column, key), stored).map(Bytes::from).ok_or_else(damaged)
     }
+}
+
+fn message_name(salt: &Salt) -> [&[u8]; 2] {
+    [&[Purpose::Message as u8], salt]
 }
 
 fn location(column: Column, key: &[u8]) -> Vec<u8> {

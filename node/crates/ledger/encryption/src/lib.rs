@@ -1,10 +1,13 @@
-//! Encryption of a key-value store with SM4-GCM: [`EncryptedKv`] is a store over another store.
+//! Encryption of a key-value store: [`EncryptedKv`] is a store over another store.
+//!
+//! **Algorithms.** A store keeps the suite with which it was created: AES-256-GCM and HMAC-SHA-256 of
+//! AWS-LC, or SM4-GCM and HMAC-SM3.
 //!
 //! **Keys.** Each store has a random data key. Its [`Header`] holds that key, wrapped by a key of
 //! the user's ([`WrappingKey`]), so the user's key changes without rewriting any data.
 //!
-//! **Values.** Each write draws 192 random bits. HMAC-SM3 under the data key turns them into a key
-//! and a nonce of SM4-GCM that serve this one value. There is no counter that a crash, a restored
+//! **Values.** Each write draws 192 random bits. The HMAC of them under the data key is a key
+//! of GCM that serves this one value. There is no counter that a crash, a restored
 //! backup or a copied volume could repeat, and GCM's limit of 2³² messages a key is never near.
 //! The tag covers the column and the key, so a value that was moved does not decrypt.
 //!
@@ -19,6 +22,7 @@ mod cipher;
 mod header;
 mod index;
 mod scope;
+mod secret;
 mod store;
 
 pub use header::{DataKey, FileKey, Header, HeaderError, WrapError, WrappingKey};

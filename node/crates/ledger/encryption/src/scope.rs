@@ -43,6 +43,8 @@ const NEUTRAL_KEYS: [Column; 7] = [
 ];
 
 impl Scope {
+    pub(crate) const ALL: [Self; 2] = [Self::PrivateData, Self::All];
+
     pub(crate) fn protection(self, column: Column) -> Protection {
         match self {
             Self::PrivateData if PRIVATE_KEYS.contains(&column) => Protection::KeysAndValues,

@@ -33,7 +33,7 @@ impl EncryptedKv {
     /// The store in `below`, which is empty or was written with this key, and has no other writer.
     #[must_use]
     pub fn new(below: Arc<dyn Kv>, key: &DataKey) -> Self {
-        let cipher = Arc::new(Cipher::new(&key.secret));
+        let cipher = Arc::new(Cipher::new(key.suite, &key.secret));
         Self { present: View { scope: key.scope, cipher, below }, indexes: Mutex::new(()) }
     }
 

@@ -6,18 +6,20 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use proptest::prelude::*;
+use weft_crypto::Suite;
 use weft_encryption::{DataKey, EncryptedKv, FileKey, Header, HeaderError, Scope, WrappingKey};
 use weft_ledger::kv::column::{self, PEER_COLUMNS};
 use weft_ledger::kv::memory::MemoryKv;
 use weft_ledger::kv::{Batch, Column, Direction, Durability, Entry, KeyRange, Kv, KvRead, suite};
 
+const AES: Suite = Suite::P256Sha256;
 const PRIVATE: Column = column::PRIVATE_STATE.raw();
 const BLOCKS: Column = column::BLOCKS.raw();
 
 /// An encrypting store, and the store below it.
 fn stores(scope: Scope) -> (EncryptedKv, Arc<MemoryKv>) {
     let below = Arc::new(MemoryKv::new());
-    (EncryptedKv::new(below.clone(), &DataKey::generate(scope).unwrap()), below)
+    (EncryptedKv::new(below.clone(), &DataKey::generate(AES, scope).unwrap()), below)
 }
 
 fn put(kv: &dyn Kv, column: Column, key: impl Into<Bytes>, value: impl Into<Bytes>) {
@@ -72,7 +74,7 @@ fn a_scope_leaves_only_these_columns_readable() {
 
 #[test]
 fn copies_of_a_store_never_repeat_a_key_stream() {
-    let key = DataKey::generate(Scope::All).unwrap();
+    let key = DataKey::generate(AES, Scope::All).unwrap();
     let first_write = |_| {
         let below = Arc::new(MemoryKv::new());
         put(&EncryptedKv::new(below.clone(), &key), BLOCKS, "0", vec![0; 16]);
@@ -98,15 +100,20 @@ fn a_value_that_was_changed_or_moved_is_an_error() {
     assert!(is_refused(BLOCKS, "b", stored.to_vec()));
     assert!(is_refused(column::CHAIN, "a", stored.to_vec()));
     assert!(!is_refused(BLOCKS, "a", stored.to_vec()));
-    let other = EncryptedKv::new(below, &DataKey::generate(Scope::All).unwrap());
+    let other = EncryptedKv::new(below, &DataKey::generate(AES, Scope::All).unwrap());
     assert!(other.get(BLOCKS, b"a").unwrap_err().is_corruption());
 }
 
 #[test]
 fn a_header_opens_with_its_key_and_unchanged() {
+    check_header(AES, "weft AES-256-GCM 2 all ");
+    check_header(Suite::Sm2Sm3, "weft SM4-GCM 1 all\n");
+}
+
+fn check_header(suite: Suite, beginning: &str) {
     let [old, new] = [1, 2].map(|byte| FileKey::new(&[byte; 16]).unwrap());
     let (old, new): (&dyn WrappingKey, &dyn WrappingKey) = (&old, &new);
-    let (below, key) = (Arc::new(MemoryKv::new()), DataKey::generate(Scope::All).unwrap());
+    let (below, key) = (Arc::new(MemoryKv::new()), DataKey::generate(suite, Scope::All).unwrap());
     put(&EncryptedKv::new(below.clone(), &key), PRIVATE, "a", "1");
     let stored = key.wrap(old).unwrap().to_stored();
 
@@ -117,8 +124,9 @@ fn a_header_opens_with_its_key_and_unchanged() {
     let (key, _) = key.wrap(new).unwrap().open([new]).unwrap();
     assert_eq!(all(&EncryptedKv::new(below, &key), PRIVATE), [("a".into(), "1".into())]);
 
-    let wrapped = stored.strip_prefix(b"weft SM4-GCM 1 all\n").unwrap();
-    let narrowed = Header::from_stored(&[b"weft SM4-GCM 1 privateData\n", wrapped].concat());
+    let rest = stored.strip_prefix(beginning.as_bytes()).unwrap();
+    let narrowed = [beginning.replace("all", "privateData").as_bytes(), rest].concat();
+    let narrowed = Header::from_stored(&narrowed);
     assert!(matches!(narrowed.unwrap().open([old]), Err(HeaderError::WrongKey)));
     for end in 0..stored.len() {
         assert!(Header::from_stored(&stored[..end]).and_then(|cut| cut.open([old])).is_err());

@@ -93,7 +93,8 @@ impl Default for PeerSettings {
     }
 }
 
-/// Encryption of the ledgers on disk, with SM4-GCM.
+/// Encryption of the ledgers on disk. A new ledger gets AES-256-GCM, or SM4-GCM if the peer
+/// has a certificate of SM2.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Encryption {

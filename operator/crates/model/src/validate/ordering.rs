@@ -66,6 +66,9 @@ impl Checker {
         let above = Level { object, field: "spec.node", spec: &spec.node };
         let own = Level { object, field: "spec.ordering.node", spec: &ordering.node };
         let mut node = self.node(NodeKind::Orderer, &above, &own);
+        if spec.library_cryptography {
+            self.without_key_tables(&own, &mut node);
+        }
         if ordering.kafka.as_ref().is_some_and(|kafka| kafka.plaintext) {
             node.config.insert(KAFKA_PLAINTEXT.to_owned(), true.to_string());
         }
