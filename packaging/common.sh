@@ -28,8 +28,13 @@ esac
 
 # Prints "NAME FILE" for each shared library that a program loads.
 libraries_of() {
-    local listed
-    listed=$(env -u LD_LIBRARY_PATH -u LD_PRELOAD ldd "$1") || fail "failed to list the libraries of $1"
+    local listed loader clean=(env -u LD_LIBRARY_PATH -u LD_PRELOAD)
+    loader=$(LC_ALL=C readelf --program-headers "$1" | sed -n 's/.*program interpreter: \(.*\)]$/\1/p')
+    # The loader's cache may prefer another compiler's libraries, where the distribution's suffice.
+    if ! listed=$("${clean[@]}" "$loader" --inhibit-cache --list "$(realpath "$1")" 2>&1) ||
+        [[ $listed == *"not found"* ]]; then
+        listed=$("${clean[@]}" ldd "$1") || fail "failed to list the libraries of $1"
+    fi
     # The loader, and a library that is linked by its path, have no arrow.
     sed -E -n 's/ \(0x[0-9a-f]+\)$//; s/^\t(\/.*)/\t\1 => \1/; s/^\t(.*) => /\1 /p' <<<"$listed"
 }
