@@ -4,7 +4,7 @@
 # own; all take PROGRAM_DIR, a directory of programs that are built already.
 
 # These goals choose their RocksDB in packaging/build.
-SHIPPING := release install uninstall images images-load dev-image dist push dist-check push-check
+SHIPPING := release install uninstall images images-load dev-image dist push dist-check push-check packaging-check
 .PHONY: $(SHIPPING)
 
 DIST ?= dist
@@ -38,7 +38,8 @@ dist: deps ## build what a release publishes in dist/: archive, .deb, images, ch
 push: ## push images and charts to REGISTRY: those of `make dist`, or of a release in the directory FROM
 	@packaging/push --check
 	@packaging/deps push
-	@$(if $(FROM),,$(MAKE) --no-print-directory dist)
+	@# Images bring their libraries, so the build machine's may be too new for the archive.
+	@$(if $(FROM),,$(MAKE) --no-print-directory dist PORTABLE=0)
 	@packaging/push "$(or $(FROM),$(DIST))"
 
 dist-check: ## after `make dist`: install in a clean Debian 12 in all WAYS, and commit a transaction; needs root
@@ -48,3 +49,7 @@ dist-check: ## after `make dist`: install in a clean Debian 12 in all WAYS, and 
 push-check: deps ## install from a registry on the cluster of KUBECONFIG, by the commands of docs/start/kubernetes.md
 	@packaging/deps push
 	@packaging/try-registry
+
+packaging-check: deps ## test the archive's check of symbol versions, and signing with a key pair, on stand-ins; needs Helm
+	@packaging/deps packaging-check
+	@$$([ -z "$$(.ci/isolate --check)" ] || echo .ci/isolate) python3 -m unittest discover --start-directory packaging/tests

@@ -24,6 +24,7 @@ LOCAL = ("weft-node", "weft-cli", "asset-contract", "coin-contract")
 SHIPPED = (*LOCAL, "weft-kubectl", "weft-operator", "weft-multicall", "weft-images")
 CLIENTS = ("e2e/clients/*", "examples/*")
 PACKAGING = ("packaging/*", "images/*", "charts/*", "crds/*", "examples/*")
+SIGNING_PAGES = ("docs/start/install.md", "docs/internals/releasing.md")
 LAST_RELEASE = (
     "CHANGELOG.md",
     "e2e/last-release/*",
@@ -55,6 +56,7 @@ PARTS = {
     "fabric": WITH_CLIENTS,
     "samples": WITH_CLIENTS,
     "last-release": Part(SHIPPED, files=LAST_RELEASE),
+    "packaging": Part(files=(*PACKAGING, *SIGNING_PAGES, ".github/workflows/release.yml")),
     "dist": Part(SHIPPED, files=PACKAGING),
 }
 # What every file of cluster tests covers.
