@@ -1,5 +1,5 @@
-# A tag such as v0.2.0 builds the release for x86-64 and ARM, and drafts it. docs/internals/releasing.md has the
-# steps around it.
+# A tag such as v0.2.0 builds the release for x86-64 and ARM, signs it, and drafts it.
+# docs/internals/releasing.md has the steps around it. This file's path is part of the signer's identity.
 name: release
 
 on:
@@ -26,19 +26,19 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 180
     container:
-      # Programs need at least the C library that they were built with: Debian 12's.
+      # With a newer C library than Debian 12's, the programs would not run on RHEL 9.
       image: rust:1-bookworm
       # For the namespaces of `make dist-check`.
       options: --privileged
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       # That of rust-toolchain.toml.
       - run: rustup toolchain install --no-self-update
-      - uses: azure/setup-helm@v4
+      - uses: azure/setup-helm@v5
       # The image weft-dev gets a copy.
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - name: Check the tag
@@ -59,11 +59,18 @@ jobs:
     runs-on: ubuntu-24.04
     permissions:
       contents: write
+      # The identity for signing. The job that runs the build scripts of dependencies has none.
+      id-token: write
+    env:
+      REGISTRY: ${{ vars.REGISTRY }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: azure/setup-helm@v4
+      - uses: azure/setup-helm@v5
+      - uses: sigstore/cosign-installer@v4.1.4
+        with:
+          cosign-release: v3.1.7
       - uses: actions/download-artifact@v8
         with:
           path: platforms
@@ -72,16 +79,23 @@ jobs:
           mkdir dist
           for platform in platforms/*; do cp "$platform"/* dist; done
           packaging/index dist
-      - name: Push images and charts
+      - name: Sign the files
+        run: |
+          packaging/sign dist
+          cosign verify-blob --bundle dist/SHA256SUMS.sigstore.json dist/SHA256SUMS \
+            --certificate-oidc-issuer https://token.actions.githubusercontent.com \
+            --certificate-identity "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/.github/workflows/release.yml@$GITHUB_REF"
+      - name: Push and sign images and charts
         if: vars.REGISTRY != ''
         env:
-          REGISTRY: ${{ vars.REGISTRY }}
           LOGIN: ${{ secrets.REGISTRY_USERNAME }}
           PASSWORD: ${{ secrets.REGISTRY_PASSWORD }}
         run: |
           skopeo login "${REGISTRY%%/*}" --username "$LOGIN" --password-stdin <<<"$PASSWORD"
           helm registry login "${REGISTRY%%/*}" --username "$LOGIN" --password-stdin <<<"$PASSWORD"
-          make push FROM=dist
+          cosign login "${REGISTRY%%/*}" --username "$LOGIN" --password-stdin <<<"$PASSWORD"
+          make push FROM=dist PUSHED="$RUNNER_TEMP/pushed"
+          packaging/sign dist "$RUNNER_TEMP/pushed"
       - name: Draft the release
         env:
           GH_TOKEN: ${{ github.token }}
