@@ -168,6 +168,9 @@ pub enum Command {
     Block(BlockArgs),
     /// Show a transaction and its outcome, or make one with an offline key.
     Tx(TxCommand),
+    /// Show who has erased the private values that a transaction purged. Exits with 1 until all peers
+    /// and consoles have.
+    Erasure(crate::erasure::ErasureArgs),
     /// Make a proof for somebody who has no ledger.
     #[command(subcommand)]
     Proof(ProofCommand),

@@ -124,17 +124,21 @@ pub async fn transaction(
 ) -> Result<(), CommandError> {
     let view = match args.transaction.ok_or("name a transaction")? {
         TxSource::File(path) => in_file(&path, inspect::envelope)?,
-        TxSource::Id(id) => {
-            let reached = reach(&args.ask.about(args.channel)).await?;
-            let peer = reached.peer();
-            let found = patiently("asking the peer", peer.block_of(&reached.channel, &id)).await;
-            let block = inspect::view(&found.map_err(|error| reached.error(error))?)?;
-            let mut all = block.transactions.into_iter();
-            let found = all.find(|one| one.id == id);
-            found.ok_or_else(|| format!("block {} does not hold transaction {id}", block.number))?
-        }
+        TxSource::Id(id) => committed(&reach(&args.ask.about(args.channel)).await?, &id).await?,
     };
     print(&view, output)
+}
+
+/// The committed transaction with this id.
+pub(crate) async fn committed(
+    reached: &Reached,
+    id: &str,
+) -> Result<inspect::TransactionView, CommandError> {
+    let peer = reached.peer();
+    let found = patiently("asking the peer", peer.block_of(&reached.channel, id)).await;
+    let block = inspect::view(&found.map_err(|error| reached.error(error))?)?;
+    let found = block.transactions.into_iter().find(|one| one.id == id);
+    Ok(found.ok_or_else(|| format!("block {} does not hold transaction {id}", block.number))?)
 }
 
 fn in_file<T>(

@@ -65,7 +65,9 @@ pub(crate) async fn run(
     let weft = std::env::current_exe()?;
     match command {
         CheckpointCommand::Save { name, replace } => {
-            let done = Box::pin(checkpoint::save(dir, &weft, &name, replace)).await?;
+            // The save says what is wrong with the directory.
+            let erased_below = crate::erasure::local::erased_below(dir).await.unwrap_or_default();
+            let done = Box::pin(checkpoint::save(dir, &weft, &name, replace, erased_below)).await?;
             show_done(&done, "saved", begun, output)
         }
         CheckpointCommand::Restore { name } => {

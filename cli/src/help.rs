@@ -17,6 +17,7 @@ const GROUPS: [(&str, &[&str]); 11] = [
             "index",
             "block",
             "tx",
+            "erasure",
             "ledger",
             "proof",
             "verify-proof",

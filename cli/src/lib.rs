@@ -25,6 +25,7 @@ pub mod cluster;
 mod console;
 pub mod consortium;
 pub mod dev;
+pub mod erasure;
 mod exports;
 pub mod genesis;
 mod help;
@@ -173,6 +174,9 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
             None => block::transaction(args.show, output, reach).await,
         },
         Command::Console(args) => console::run(&dir, args, output).await,
+        Command::Erasure(args) => {
+            erasure::run(args, output, reach, async |_| erasure::local::holders(&dir).await).await
+        }
         Command::Key(command) => key::run(command),
         Command::Lab(command) => lab::run(command, output),
         Command::Proof(command) => proof::run(command, reach).await,

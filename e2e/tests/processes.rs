@@ -23,6 +23,7 @@ mod directory_copies;
 mod dry_run;
 mod encryption;
 mod enrollment;
+mod erasure;
 mod far_nodes;
 mod fatal_errors;
 mod fault_catch_up;

@@ -12,6 +12,7 @@ mod chain;
 mod channel;
 mod contract;
 mod encryption;
+mod erasing;
 mod findings;
 mod identity;
 mod memory;

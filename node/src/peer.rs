@@ -15,6 +15,7 @@ use weft_types::ChannelId;
 use crate::args::NodeArgs;
 use crate::backup::Port;
 use crate::encryption::Encryption;
+use crate::erasing::Erasing;
 use crate::identity::{MspFolder, show_expiry};
 use crate::pruning::{OtherNodes, Pruning, Worker};
 use crate::setup::{self, OperationsPort, Starting};
@@ -102,13 +103,16 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let other_copies = peer.other_copies();
     let others = OtherNodes::new(move |channel, numbers| other_copies.of(channel, &numbers));
     let channels = Arc::clone(peer.channels());
-    let pruner = Worker::start(pruning, &registry, &health, others, move || {
+    let ledgers = move || {
         let channels = channels.list().into_iter();
         channels.map(|channel| (channel.id().clone(), Arc::downgrade(channel.ledger()))).collect()
-    })?;
+    };
+    let erasing = Erasing::start(settings.private_data.erase_interval, &health, ledgers.clone())?;
+    let pruner = Worker::start(pruning, &registry, &health, others, ledgers)?;
     starting.done();
     let signal = signals.requested().await;
     tracing::info!(signal, "ending");
+    drop(erasing);
     pruner.stop().await;
     peer.shutdown().await;
     if let Some(port) = port {

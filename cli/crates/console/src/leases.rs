@@ -12,7 +12,7 @@ use weft_index::{IndexError, Lease};
 
 use crate::app::App;
 use crate::channel::Channel;
-use crate::{deliveries, follow, retention};
+use crate::{deliveries, erasure, follow, retention};
 
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
 /// After a replica was killed, another takes over this much later.
@@ -99,6 +99,7 @@ async fn of_each_ledger(app: Arc<App>, channel: Arc<Channel>, client: Client) {
     loop {
         let mut tasks = tokio::task::JoinSet::new();
         tasks.spawn(retention::run(app.clone(), channel.clone()));
+        tasks.spawn(erasure::run(app.clone(), channel.clone()));
         tasks.spawn(deliveries::run(app.clone(), channel.clone(), client.clone()));
         let _ = ledger_changes.changed().await;
     }

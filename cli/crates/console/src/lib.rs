@@ -16,6 +16,7 @@ mod channel;
 mod counters;
 mod database;
 mod deliveries;
+mod erasure;
 mod error;
 mod feed;
 mod files;
@@ -46,6 +47,7 @@ mod status;
 mod supervise;
 mod upload;
 
+pub use erasure::{ERASED_METRIC, erased_in_file};
 pub use error::ConsoleError;
 pub use files::read_settings;
 pub use gather::{GatherError, Gatherer};

@@ -13,17 +13,19 @@ use weft_index::records::Webhook;
 use crate::app::App;
 use crate::channel::Channel;
 use crate::counters::Counters;
+use crate::erasure::ERASED_METRIC;
 use crate::operations::parameters::Answer;
 use crate::problem::Problem;
 use crate::sessions::Visitor;
 
-const OF_CHANNEL: [(&str, &str); 6] = [
+const OF_CHANNEL: [(&str, &str); 7] = [
     ("weft_console_index_height", "The number of the next block of the index."),
     ("weft_console_ledger_height", "The greatest height of the organization's peers."),
     ("weft_console_index_lag_blocks", "The newest blocks that the index lacks."),
     ("weft_console_index_missing_blocks", "The blocks in gaps of the index."),
     ("weft_console_index_stopped", "1 while the index gets no blocks, or cannot be read."),
     ("weft_console_other_ledger", "1 while the peers have another ledger than the index."),
+    (ERASED_METRIC, "No file of the index has a value that an earlier block has purged."),
 ];
 const OF_WEBHOOK: [(&str, &str); 2] = [
     ("weft_console_webhook_failing", "1 while the last attempt of a webhook has failed."),
@@ -48,9 +50,11 @@ async fn scrape(app: &App, channels: &[Arc<Channel>]) -> Answer<Response> {
     let mut stored = Vec::new();
     let mut has_failed = false;
     for channel in channels {
-        let read = app
-            .index
-            .read(channel.id.as_str(), |reader| Ok((reader.checkpoint()?, reader.webhooks()?)));
+        let read = app.index.read(channel.id.as_str(), |reader| {
+            let checkpoint = reader.checkpoint()?;
+            let erased_below = reader.erased_below()?.unwrap_or(checkpoint.height);
+            Ok(Stored { checkpoint, erased_below, webhooks: reader.webhooks()? })
+        });
         // A scrape must not wait for a lost database once for each channel.
         let found = if has_failed { None } else { read.await.ok() };
         has_failed = found.is_none();
@@ -60,10 +64,18 @@ async fn scrape(app: &App, channels: &[Arc<Channel>]) -> Answer<Response> {
     Ok(([(header::CONTENT_TYPE, prometheus::TEXT_FORMAT)], text).into_response())
 }
 
-/// A channel's checkpoint and webhooks; `None` if the database failed.
-type Stored = Option<(Checkpoint, Vec<Webhook>)>;
+/// What the database says of a channel.
+struct Stored {
+    checkpoint: Checkpoint,
+    erased_below: u64,
+    webhooks: Vec<Webhook>,
+}
 
-fn render(counters: &Counters, channels: &[(&Channel, Stored)]) -> prometheus::Result<String> {
+/// A channel has no [`Stored`] if the database failed.
+fn render(
+    counters: &Counters,
+    channels: &[(&Channel, Option<Stored>)],
+) -> prometheus::Result<String> {
     let registry = Registry::new();
     registry.register(Box::new(prometheus::process_collector::ProcessCollector::for_self()))?;
     registry.register(Box::new(counters.requests.clone()))?;
@@ -73,7 +85,7 @@ fn render(counters: &Counters, channels: &[(&Channel, Stored)]) -> prometheus::R
     for (channel, stored) in channels {
         let id = channel.id.as_str();
         let height = channel.height();
-        let gaps = stored.iter().flat_map(|(checkpoint, _)| &checkpoint.gaps);
+        let gaps = stored.iter().flat_map(|stored| &stored.checkpoint.gaps);
         let values = [
             height,
             channel.ledger_height(),
@@ -81,9 +93,10 @@ fn render(counters: &Counters, channels: &[(&Channel, Stored)]) -> prometheus::R
             gaps.map(|gap| gap.last_block - gap.first_block + 1).sum(),
             (stored.is_none() || channel.failure.lock().is_some()).into(),
             (*channel.is_other_ledger.borrow()).into(),
+            stored.as_ref().map_or(0, |stored| stored.erased_below),
         ];
         set(&of_channel, &[id], &values);
-        for hook in stored.iter().flat_map(|(_, hooks)| hooks) {
+        for hook in stored.iter().flat_map(|stored| &stored.webhooks) {
             let values =
                 [hook.failure.is_some().into(), height.saturating_sub(hook.next.block + 1)];
             set(&of_webhook, &[id, &hook.id], &values);

@@ -14,6 +14,9 @@ pub enum IndexError {
     /// PostgreSQL failed, or cannot be reached.
     #[error("PostgreSQL")]
     Postgres(#[source] PostgresError),
+    /// SQLite's write-ahead log cannot be emptied.
+    #[error("failed to empty SQLite's log: another program has a transaction open")]
+    LogInUse,
     /// The database has a newer schema.
     #[error(transparent)]
     Format(FormatError),

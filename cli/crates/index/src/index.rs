@@ -4,9 +4,9 @@ use crate::error::IndexError;
 use crate::pool::Pool;
 use crate::read::Reader;
 use crate::records::Records;
-use crate::schema;
 use crate::sql::{Cell, Connection, Location, Purpose};
 use crate::write::{self, Batch, private};
+use crate::{erasure, schema};
 
 const READERS: usize = 4;
 
@@ -112,7 +112,19 @@ impl Index {
         (chaincode, collection): (&str, &str),
     ) -> Result<(), IndexError> {
         let names = [channel, chaincode, collection].map(Cell::name);
-        self.write(move |connection| private::end(connection, &names)).await
+        self.write(move |connection| private::end(connection, &names)).await?;
+        self.writer.run(erasure::rewrite).await
+    }
+
+    /// Removes the values that a channel's indexed blocks have purged from the database's files.
+    /// Returns whether there were any. In that case the tables were written anew, and other writes
+    /// have waited.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn erase_purged(&self, channel: &str) -> Result<bool, IndexError> {
+        let channel = channel.to_owned();
+        self.writer.run(move |connection| erasure::erase(connection, &channel)).await
     }
 
     /// Changes the console's own records, in one transaction.

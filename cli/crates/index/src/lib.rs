@@ -17,6 +17,7 @@ pub mod backup;
 mod blame;
 mod chain;
 mod data;
+mod erasure;
 mod error;
 mod index;
 mod leases;

@@ -9,12 +9,14 @@ use crate::sql::{Connection, Sql};
 /// The script at place `n` turns version `n` into `n + 1`. A released script never changes.
 const MIGRATIONS: &[&str] = &[include_str!("schema.sql"), include_str!("schema_2.sql")];
 
-/// Indexes that are no part of a version: the releases without them keep them current all the same.
-const INDEXES: &str = "CREATE INDEX IF NOT EXISTS deletions
+/// What is no part of a version. The releases without these indexes keep them current all the same, and
+/// a row of `erasures` stays true while they add blocks.
+const ADDITIONS: &str = "CREATE INDEX IF NOT EXISTS deletions
     ON writes (channel, chaincode, collection, block, position, number, time, key)
     WHERE valid AND operation IN ('delete', 'purge');
     CREATE INDEX IF NOT EXISTS webhook_creations ON console_audit (channel)
-    WHERE action = 'create-webhook'";
+    WHERE action = 'create-webhook';
+    CREATE TABLE IF NOT EXISTS erasures (channel TEXT PRIMARY KEY, erased_below BIGINT NOT NULL)";
 
 /// Stands in a script for the days from 1970 to a transaction, which each database writes differently.
 const DAY_OF_TRANSACTION: &str = "day_of(t.time)";
@@ -25,7 +27,8 @@ const MIGRATION_LOCK: i64 = 0x7765_6674;
 /// Brings the database to the newest version, in one transaction.
 pub(crate) fn migrate(connection: &mut Connection) -> Result<(), IndexError> {
     migrate_by(connection, MIGRATIONS)?;
-    connection.transaction(|connection| lock(connection).and_then(|()| connection.script(INDEXES)))
+    connection
+        .transaction(|connection| lock(connection).and_then(|()| connection.script(ADDITIONS)))
 }
 
 /// Makes other consoles on the database wait for the end of this transaction.

@@ -136,6 +136,24 @@ async fn an_index_whose_gap_is_filled_equals_one_that_never_had_it() {
 }
 
 #[tokio::test]
+async fn a_purge_counts_as_erased_only_after_a_rewrite_and_not_behind_a_gap() {
+    let ledger = story().await;
+    let erased_below = async || ledger.index.read(CHANNEL, |reader| reader.erased_below()).await;
+    let erase = async || ledger.index.erase_purged(CHANNEL).await.unwrap();
+    commit(&ledger, Batch::new, 0..2).await.unwrap();
+    assert_eq!(erased_below().await.unwrap(), None);
+    commit(&ledger, Batch::new, 2..4).await.unwrap();
+    ledger.index.commit(Batch::gap(CHANNEL, &chain_at(&ledger, 4), 6, None)).await.unwrap();
+    commit(&ledger, Batch::new, 6..7).await.unwrap();
+    assert!(!erase().await);
+    assert_eq!(erased_below().await.unwrap(), Some(4));
+    commit(&ledger, Batch::backfill, 4..6).await.unwrap();
+    assert_eq!(erased_below().await.unwrap(), Some(5));
+    assert_eq!([erase().await, erase().await], [true, false]);
+    assert_eq!(erased_below().await.unwrap(), Some(7));
+}
+
+#[tokio::test]
 async fn blocks_outside_a_gap_are_not_filled_in() {
     let ledger = story().await;
     commit(&ledger, Batch::new, 0..2).await.unwrap();

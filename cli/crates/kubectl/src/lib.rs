@@ -19,6 +19,7 @@ mod context;
 mod deploy;
 mod diff;
 mod enrolled;
+mod erasure;
 mod error;
 mod follow;
 mod forward;
@@ -98,6 +99,11 @@ async fn run(cli: Cli) -> Result<(), CommandError> {
             Some(step) => weft_cli::offline::run(step, reach).await,
             None => block::transaction(args.show, output, reach).await,
         },
+        Command::Erasure(args) => {
+            let holders =
+                async |channel: &ChannelId| erasure::holders(&open().await?, channel).await;
+            weft_cli::erasure::run(args, output, reach, holders).await
+        }
         Command::Key(command) => weft_cli::key::run(command),
         Command::Lab(command) => weft_cli::lab::run(command, output),
         Command::Migrate(command) => weft_cli::migrate::run(command, output).await,

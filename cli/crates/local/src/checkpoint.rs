@@ -56,6 +56,8 @@ pub struct Summary {
     pub saved_at: String,
     /// The size of its files. It shares most of a large ledger with the network.
     pub bytes: u64,
+    /// For each channel, it has no private value that a block below this number has purged.
+    pub erased_below: BTreeMap<String, u64>,
 }
 
 /// A checkpoint that was saved or restored.
@@ -70,7 +72,8 @@ pub struct Done {
     pub changed_contracts: Vec<String>,
 }
 
-/// Saves the network in `directory`. `weft` is the running program.
+/// Saves the network in `directory`. `weft` is the running program, and `erased_below` becomes that of
+/// the [`Summary`].
 ///
 /// # Errors
 /// [`CheckpointError`]; among them, that the name is taken, unless `replaces`.
@@ -79,6 +82,7 @@ pub async fn save(
     weft: &Path,
     name: &Name,
     replaces: bool,
+    erased_below: BTreeMap<String, u64>,
 ) -> Result<Done, CheckpointError> {
     let held = Held::take(directory).await?;
     let store = Store::of(&held.layout);
@@ -86,7 +90,7 @@ pub async fn save(
         return Err(CheckpointError::Exists { name: name.to_string() });
     }
     let pause = Pause::begin(&held.layout).await?;
-    let saved = held.copy_to(&store, name).await;
+    let saved = held.copy_to(&store, name, erased_below).await;
     held.resume(weft, pause, saved, "saved").await
 }
 
@@ -156,13 +160,19 @@ impl Held {
         Ok(Self { layout, lock, state, nodes, is_running })
     }
 
-    async fn copy_to(&self, store: &Store, name: &Name) -> Result<Done, CheckpointError> {
+    async fn copy_to(
+        &self,
+        store: &Store,
+        name: &Name,
+        erased_below: BTreeMap<String, u64>,
+    ) -> Result<Done, CheckpointError> {
         // Peers first, so that none has a block which the orderers lack.
         self.stop(|key| !is_contract(key) && !is_orderer(key), STOP_PATIENCE).await?;
         self.stop(is_orderer, STOP_PATIENCE).await?;
         let programs = self.state.programs.iter().filter(|(key, _)| is_contract(key));
         let record = Record {
             saved_at: clock::now().to_string(),
+            erased_below,
             directory: self.layout.root().to_owned(),
             programs: programs.map(|(key, one)| (key.clone(), one.program.clone())).collect(),
             keys: obstacles::key_fingerprints(&self.layout, &self.nodes)?,
@@ -281,7 +291,12 @@ fn changed_contracts(before: &State, after: &State) -> Vec<String> {
 }
 
 fn summary(name: &Name, record: &Record) -> Summary {
-    Summary { name: name.clone(), saved_at: record.saved_at.clone(), bytes: record.tree.bytes() }
+    Summary {
+        name: name.clone(),
+        saved_at: record.saved_at.clone(),
+        bytes: record.tree.bytes(),
+        erased_below: record.erased_below.clone(),
+    }
 }
 
 fn is_contract(key: &str) -> bool {

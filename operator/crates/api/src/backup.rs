@@ -65,6 +65,9 @@ pub struct LedgerBackupStatus {
     /// Number of blocks that it has of each channel.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub heights: BTreeMap<String, u64>,
+    /// For each channel, it has no private value that a block below this number has purged.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub erased_below: BTreeMap<String, u64>,
     /// What its copies of peers lack: early blocks, private data, archive segments or packages. The
     /// first 20.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -172,6 +175,10 @@ pub struct ScheduledLedgerBackupStatus {
     /// nothing changes: the condition `Continuous` says whether anything is missing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovery_point: Option<String>,
+    /// When each good LedgerBackup will be deleted if all later backups succeed, RFC 3339. Absent while
+    /// the schedule is suspended.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub kept_until: BTreeMap<String, String>,
     /// The network's newest 100 backups at the destination, the oldest first. Only with the annotation
     /// `weft.dev/list`, which `kubectl weft backup --list` sets.
     #[serde(default, skip_serializing_if = "Option::is_none")]

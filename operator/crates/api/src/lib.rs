@@ -79,7 +79,7 @@ pub use shared::{
 pub use self::{
     backup::{
         LedgerBackup, LedgerBackupSpec, LedgerBackupStatus, ListedBackup, ScheduledLedgerBackup,
-        ScheduledLedgerBackupStatus,
+        ScheduledLedgerBackupSpec, ScheduledLedgerBackupStatus,
     },
     chaincode::Chaincode,
     channel::Channel,

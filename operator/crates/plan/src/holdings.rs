@@ -27,6 +27,8 @@ pub struct Holdings {
     pub indexes: u64,
     /// Committed definitions whose approved package is not installed.
     pub packages: u64,
+    /// It has no private value that a block below this number has purged.
+    pub erased_below: Option<u64>,
 }
 
 impl Holdings {
@@ -53,6 +55,7 @@ impl Holdings {
             is_archive_failing: archive.is_failing,
             indexes: held.indexes_building,
             packages: held.packages_lacking,
+            erased_below: held.erased_below,
         }
     }
 
@@ -231,6 +234,17 @@ impl Account {
     /// What a node holds of a channel.
     pub fn of(&self, node: &str, channel: &str) -> Option<&Holdings> {
         self.0.get(node)?.get(channel)
+    }
+
+    /// For each channel, the block below which all its nodes have erased every purged value.
+    pub fn erased_below(&self) -> BTreeMap<String, u64> {
+        let mut least = BTreeMap::new();
+        for (channel, holdings) in self.0.values().flatten() {
+            let height = holdings.erased_below.unwrap_or(0);
+            let least = least.entry(channel.clone()).or_insert(height);
+            *least = height.min(*least);
+        }
+        least
     }
 
     /// The greatest height of a channel; at least 1.

@@ -11,6 +11,7 @@ const WHOLE: Holdings = Holdings {
     is_archive_failing: false,
     indexes: 0,
     packages: 0,
+    erased_below: None,
 };
 const JOINED: Holdings = Holdings { first_block: Some(40), ..WHOLE };
 const LACKING: Holdings = Holdings { private_writes: Some(3), ..WHOLE };
@@ -204,4 +205,18 @@ fn a_peer_that_has_not_asked_for_all_its_missing_writes_is_no_whole_copy() {
     assert_eq!(with(1).summary(), None);
     assert_eq!(with(1).cautious_summary().unwrap(), "an unknown number of private values");
     assert_eq!(with(0).cautious_summary(), None);
+}
+
+#[test]
+fn a_purge_is_erased_where_every_node_of_its_channel_says_so() {
+    let node = |heights: &[(&str, Option<u64>)]| {
+        let ledger = |&(channel, erased_below): &(&str, _)| {
+            (channel.to_owned(), Holdings { erased_below, ..WHOLE })
+        };
+        heights.iter().map(ledger).collect()
+    };
+    let first = node(&[("a", Some(9)), ("b", Some(9)), ("c", Some(9))]);
+    let second = node(&[("a", Some(5)), ("b", None)]);
+    let account = Account([("1".to_owned(), first), ("2".to_owned(), second)].into());
+    assert_eq!(Vec::from_iter(account.erased_below().into_values()), [5, 0, 9]);
 }

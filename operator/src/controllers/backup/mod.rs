@@ -197,6 +197,7 @@ async fn forget_unless_whole(
     (status.id, status.taken_at, status.bytes) = (None, None, None);
     status.uploaded_bytes = None;
     status.heights.clear();
+    status.erased_below.clear();
     status.lacks.clear();
     status.undeleted.push(id);
     if status.undeleted.len() > MOST_UNDELETED {
@@ -250,7 +251,9 @@ async fn attempt(
     };
     let snapshot = Snapshot::of_network(&context.stores, &namespace, &object.spec.network_ref);
     let is_scheduled = label_of(object, label::SCHEDULE).is_some();
-    let (index, lacks) = take::take(context, &snapshot, &backup, is_scheduled, record_id).await?;
+    let take::Written { index, lacks, erased_below } =
+        take::take(context, &snapshot, &backup, is_scheduled, record_id).await?;
+    status.erased_below = erased_below;
     let lacks = lacks.iter().take(MOST_LACKS);
     status.lacks = lacks.map(|lack| lack.chars().take(LACK_CHARS).collect()).collect();
     let uploaded = index.copies.values().flatten().filter(|segment| segment.is_uploaded());

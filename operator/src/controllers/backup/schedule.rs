@@ -8,7 +8,8 @@ use croner::Cron;
 use croner::parser::{CronParser, Seconds, Year};
 use kube::ResourceExt;
 use weft_api::{
-    Condition, LedgerBackup, ScheduledLedgerBackup, ScheduledLedgerBackupStatus, Stored,
+    Condition, LedgerBackup, ScheduledLedgerBackup, ScheduledLedgerBackupSpec,
+    ScheduledLedgerBackupStatus, Stored,
 };
 use weft_objects::conditions::{Finding, UNKNOWN_VALUE, kind};
 use weft_objects::names::{MANAGER, annotation, label};
@@ -71,6 +72,9 @@ pub async fn reconcile(
     let continued = shipment.as_ref().and_then(|shipment| shipment.backup.as_ref());
     prune(context, &backups, object.spec.keep as usize, continued).await?;
 
+    let ends = ends(&object.spec, created, context.now().seconds());
+    let names = backups.iter().filter(|one| is_good(one)).map(|one| one.name_any());
+    status.kept_until = names.zip(ends).collect();
     let good = backups.iter().find(|one| is_good(one));
     status.last_good = good.map(|one| one.name_any());
     status.last_good_at = good.and_then(|one| status_of(one.as_ref()).taken_at);
@@ -154,6 +158,22 @@ fn times(schedule: &str, created: i64, now: i64) -> Result<(DateTime<Utc>, Durat
     Ok((last, (next - now).to_std().unwrap_or_default()))
 }
 
+/// When the good backups are deleted, the newest first: once `keep` later ones exist.
+fn ends(
+    spec: &ScheduledLedgerBackupSpec,
+    created: i64,
+    now: i64,
+) -> impl Iterator<Item = String> + use<> {
+    let next = |after: &i64| {
+        let (_, until_next) = times(&spec.schedule, created, *after).ok()?;
+        Some(after + until_next.as_secs().cast_signed())
+    };
+    let count = if spec.suspend { 0 } else { spec.keep as usize };
+    let coming: Vec<i64> = std::iter::successors(next(&now), next).take(count).collect();
+    let text = |seconds| report::rfc3339(weft_types::Timestamp::from_seconds(seconds));
+    coming.into_iter().rev().map(text)
+}
+
 /// As [`times`], for an interval that is counted from the schedule's creation.
 fn intervals(interval: &str, created: i64, now: i64) -> Result<(DateTime<Utc>, Duration), String> {
     let interval = weft_base::duration::parse(interval).map_err(|error| error.to_string())?;
@@ -218,6 +238,18 @@ fn has_failed(backup: &LedgerBackup) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_backup_ends_when_as_many_later_ones_exist_as_are_kept() {
+        let mut spec: ScheduledLedgerBackupSpec = serde_json::from_value(serde_json::json!({
+            "networkRef": "a", "destination": {}, "schedule": "0 3 * * *", "keep": 2,
+        }))
+        .unwrap();
+        let found = Vec::from_iter(ends(&spec, 0, 4 * 3600));
+        assert_eq!(found, ["1970-01-03T03:00:00Z", "1970-01-02T03:00:00Z"]);
+        spec.suspend = true;
+        assert_eq!(ends(&spec, 0, 4 * 3600).count(), 0);
+    }
 
     #[test]
     fn the_first_backup_is_due_at_once_and_missed_ones_count_as_one() {

@@ -40,6 +40,14 @@ const CATCH_UP: Duration = Duration::from_secs(5);
 /// How often they are asked meanwhile.
 const POLL: Duration = Duration::from_millis(200);
 
+/// A backup that is whole at its destination.
+pub(super) struct Written {
+    pub index: Index<Contents>,
+    pub lacks: Vec<String>,
+    /// What its peers had erased before they were copied.
+    pub erased_below: Heights,
+}
+
 /// Writes everything, reads it back, and returns the index with what the copies lack.
 /// `before_writing` is awaited once the network is found ready.
 pub(super) async fn take(
@@ -48,7 +56,7 @@ pub(super) async fn take(
     backup: &Backup,
     is_incremental: bool,
     before_writing: impl Future<Output = Result<(), BackupError>>,
-) -> Result<(Index<Contents>, Vec<String>), BackupError> {
+) -> Result<Written, BackupError> {
     let (Some(object), Some(network)) = (&snapshot.object, &snapshot.network) else {
         return Err(BackupError::Waiting("its LedgerNetwork is missing, or not valid".to_owned()));
     };
@@ -103,6 +111,10 @@ pub(super) async fn take(
         (source.copy.clone(), heights(&own))
     });
     index.contents.peer_heights = Some(peer_heights.collect());
+    let account = holdings::account(&access, &peers, &at_peers).await;
+    // Nothing is known of a peer that does not answer now.
+    let has_all = account.0.len() == peers.len();
+    let erased_below = if has_all { account.erased_below() } else { Heights::new() };
     before_writing.await?;
     for source in sources.iter().copied().chain(servers) {
         let records = copies::stores(&access, &source.for_copies()).err_into::<BackupError>();
@@ -177,7 +189,7 @@ pub(super) async fn take(
         }
     }
     backup.finish(&index).await?;
-    Ok((index, lacks))
+    Ok(Written { index, lacks, erased_below })
 }
 
 fn heights(highest: &copies::Highest) -> Heights {

@@ -37,7 +37,7 @@ const EARLIER_IDENTITIES: &str = "ON CONFLICT (channel, identity) DO UPDATE SET
     first_block = excluded.first_block WHERE excluded.first_block < identities.first_block";
 
 /// Every table whose rows come from a ledger. The checkpoint is first, because it is the lock.
-const FORGET: [&str; 17] = [
+const FORGET: [&str; 18] = [
     "DELETE FROM channels",
     "DELETE FROM gaps",
     "DELETE FROM blocks",
@@ -55,6 +55,7 @@ const FORGET: [&str; 17] = [
     "DELETE FROM configs",
     "DELETE FROM approvals",
     "DELETE FROM activity",
+    "DELETE FROM erasures",
 ];
 
 impl Table {

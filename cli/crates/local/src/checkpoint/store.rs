@@ -36,6 +36,9 @@ const PARTIAL: &str = ".partial";
 pub(super) struct Record {
     /// In RFC 3339's form.
     pub(super) saved_at: String,
+    /// As in the [summary](super::Summary). Earlier releases did not record it.
+    #[serde(default)]
+    pub(super) erased_below: BTreeMap<String, u64>,
     /// Where the network's directory was.
     pub(super) directory: PathBuf,
     /// The programs of contracts, by their keys in the network's record.

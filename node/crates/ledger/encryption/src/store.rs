@@ -95,6 +95,10 @@ impl Kv for EncryptedKv {
     fn reclaim(&self, column: Column, end: &[u8]) {
         self.present.below.reclaim(column, end);
     }
+
+    fn erase(&self, columns: &[Column]) -> Result<bool, KvError> {
+        self.present.below.erase(columns)
+    }
 }
 
 impl KvRead for EncryptedKv {

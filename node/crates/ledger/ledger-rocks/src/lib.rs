@@ -19,6 +19,7 @@
 //! **Memory.** The defaults suit machines with many idle nodes; see [`RocksOptions`].
 
 mod database;
+mod erasure;
 mod error;
 mod families;
 mod folder;

@@ -15,6 +15,9 @@ const MIN_BLOB_BYTES: u64 = 1024;
 /// A blob file ends at about this many bytes.
 const BLOB_FILE_BYTES: u64 = 64 * MIB as u64;
 
+/// No smaller manifest is replaced by a new one.
+const MANIFEST_BYTES: usize = 256 * 1024;
+
 /// Bits of a Bloom filter for each key: one in a hundred look-ups of an absent key reads a table in
 /// vain.
 const BLOOM_BITS: f64 = 10.0;
@@ -85,6 +88,8 @@ impl RocksOptions {
         options.set_track_and_verify_wals_in_manifest(true);
         options.set_db_write_buffer_size(self.write_buffer_bytes);
         options.set_max_total_wal_size(self.wal_bytes);
+        // An erasure fills the manifest up to its limit, which is this or twice its compacted size.
+        options.set_max_manifest_file_size(MANIFEST_BYTES);
         options.set_max_open_files(self.open_files);
         options.set_table_cache_num_shard_bits(2);
         options.set_max_background_jobs(self.background_jobs);
@@ -163,6 +168,7 @@ fn by_name() -> Options {
         "track_and_verify_wals=true",
         // Otherwise the log and the manifest of an empty ledger reserve 20 MiB of disk.
         "allow_fallocate=false",
+        "max_manifest_space_amp_pct=100",
     ];
     Options::default().get_options_from_string(options.join(";")).unwrap_or_default()
 }

@@ -17,7 +17,7 @@ use crate::families::{Db, LateFamilies};
 use crate::options::{Absent, RocksOptions};
 use crate::snapshot::Newest;
 use crate::synced::{self, Synced};
-use crate::{error, folder, ingest};
+use crate::{erasure, error, folder, ingest};
 
 /// A database in a folder.
 pub struct RocksKv {
@@ -259,6 +259,11 @@ impl Kv for RocksKv {
 
     fn reclaim(&self, column: Column, end: &[u8]) {
         self.database.compact(column, end);
+    }
+
+    fn erase(&self, columns: &[Column]) -> Result<bool, KvError> {
+        self.check_running()?;
+        weft_blocking::wait(|| erasure::erase(&self.database, columns))
     }
 
     fn load(&self, bulk: &Bulk) -> Result<(), KvError> {

@@ -105,6 +105,8 @@ pub struct Holdings {
     pub packages_lacking: u64,
     /// The state of the archived blocks; `None` if there are none.
     pub archive: Option<Archive>,
+    /// No file of a peer has a private value that a block below this number has purged.
+    pub erased_below: Option<u64>,
 }
 
 /// The archived blocks of a ledger.

@@ -384,6 +384,11 @@ pub struct PrivateData {
     #[serde(with = "crate::duration")]
     #[schemars(with = "String")]
     pub reconcile_interval: Duration,
+    /// The pause between two erasures of a channel's purged values. Each rewrites all private data of
+    /// the channel. Default 10 minutes.
+    #[serde(with = "crate::duration")]
+    #[schemars(with = "String")]
+    pub erase_interval: Duration,
     /// Peers that must acknowledge an endorsement's values in the implicit collection of the peer's
     /// own organization, also of an approval. Default 0.
     pub implicit_required_peers: Option<usize>,
@@ -407,6 +412,7 @@ impl Default for PrivateData {
             pull_timeout: Duration::from_secs(5),
             push_timeout: Duration::from_secs(3),
             reconcile_interval: Duration::from_secs(60),
+            erase_interval: Duration::from_secs(600),
             implicit_required_peers: None,
             implicit_max_peers: None,
             max_bytes: 16 * 1024 * 1024,

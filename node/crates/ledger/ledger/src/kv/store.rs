@@ -88,4 +88,14 @@ pub trait Kv: KvRead {
 
     /// Frees the disk space of a column's deleted keys before `end` now. It changes no data.
     fn reclaim(&self, _column: Column, _end: &[u8]) {}
+
+    /// Removes from the store's files all that was deleted or overwritten in these columns so far, keys
+    /// included. It changes no data, and rewrites the columns whole. `false` if a reader still needs
+    /// some of it: call it again later.
+    ///
+    /// # Errors
+    /// Fails when the files cannot be rewritten.
+    fn erase(&self, _columns: &[Column]) -> Result<bool, KvError> {
+        Ok(true)
+    }
 }

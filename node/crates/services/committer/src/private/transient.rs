@@ -245,6 +245,11 @@ pub(super) fn sender_of(key: &[u8]) -> &str {
     rest.and_then(|sender| std::str::from_utf8(sender).ok()).unwrap_or_default()
 }
 
+/// The height at which a record was stored; the block of a kept one.
+pub(super) fn height_of(key: &[u8]) -> Option<BlockNumber> {
+    after_id(key)?.first_chunk().copied().map(BlockNumber::from_be_bytes)
+}
+
 fn after_id(key: &[u8]) -> Option<&[u8]> {
     let (length, rest) = key.split_first_chunk::<2>()?;
     rest.get(usize::from(u16::from_be_bytes(*length))..)

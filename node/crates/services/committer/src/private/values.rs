@@ -24,6 +24,7 @@ use weft_validation::lifecycle::IMPLICIT_COLLECTION;
 use weft_validation::transaction::{Checked, Endorsed, Outcome};
 use weft_validation::{Collection, PrivatePlan, has_private_writes};
 
+use super::erasure;
 use super::exchange::{Found, Wanted, WritesId};
 use super::kept::{self, KeptRecord, Kind};
 use super::transient::records;
@@ -181,6 +182,9 @@ impl BlockValues {
         let mut counts = Counts::default();
         if writes.is_empty() && purges.is_empty() && ending.is_empty() {
             return Ok((batch, counts));
+        }
+        if !purges.is_empty() {
+            erasure::note_purge(&mut batch, number, weft_rpc::clock::now());
         }
         let state = ledger.state();
         let layers = [Arc::clone(updates), Arc::clone(&plan.expired)];

@@ -7,6 +7,7 @@ mod support;
 
 mod commit;
 mod ending;
+mod erasure;
 mod lacking;
 mod later;
 mod rewound;

@@ -115,7 +115,7 @@ impl Inner {
         bundle.check_submitted(&envelope).map_err(|unusual| {
             Status::invalid_argument(format!("failed to admit the transaction: {unusual}"))
         })?;
-        age::check(bundle.suite(), &envelope, weft_rpc::clock::now())?;
+        age::check(channel.ledger(), &envelope, weft_rpc::clock::now())?;
         let Some(orderer) = bundle.orderer() else {
             return Err(Status::not_found(format!(
                 "failed to create block deliverer for channel `{}`, missing OrdererConfig",

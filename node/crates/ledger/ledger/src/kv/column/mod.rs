@@ -238,6 +238,15 @@ pub const PRIVATE_NAMES: Column<NameKey<'_>, Bytes> = Column::new(INVENTORY.name
 /// The last purge of private keys, so that writes which arrive later do not restore their values.
 pub const PURGED: Column<HashKey<'_>, Version> = Column::new("purged");
 
+/// The newest block with a purge.
+pub const LAST_PURGE_BLOCK: Record<BlockNumber> = Record::new(CHAIN, "last_purge_block");
+
+/// When this peer committed that block, in seconds since 1970.
+pub const LAST_PURGE_TIME: Record<u64> = Record::new(CHAIN, "last_purge_time");
+
+/// No file of the store has a value that an earlier block has purged.
+pub const ERASED_BELOW: Record<BlockNumber> = Record::new(CHAIN, "erased_below");
+
 /// The data that expires with a block by the rules of its collection: hashes of [`STATE_HASHES`],
 /// values of [`PRIVATE_STATE`], writes of [`PRIVATE_DATA`] and [`MISSING_PRIVATE`].
 pub const EXPIRY: Column<Expiry<'_>, ()> = Column::new("expiry");
@@ -265,6 +274,17 @@ pub const DERIVED_COLUMNS: &[Column] =
 
 /// Private writes of endorsed transactions that are not committed yet. The form is the peer's.
 pub const TRANSIENT: Column = Column::new("transient");
+
+/// The columns with private values or the names of their keys.
+pub const PRIVATE_COLUMNS: &[Column] = &[
+    PRIVATE_STATE.raw(),
+    PRIVATE_DATA.raw(),
+    PRIVATE_INDEX_ENTRIES,
+    TRANSIENT,
+    INVENTORY,
+    EXPIRY.raw(),
+    INDEXES.raw(),
+];
 
 /// An orderer's replicated log. The form is the consensus engine's.
 pub const CONSENSUS_LOG: Column = Column::new("consensus_log");

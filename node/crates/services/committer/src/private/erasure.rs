@@ -1,0 +1,224 @@
+//! Removes purged values from a peer's files.
+//!
+//! The commit of a purge deletes a key's values, but their bytes stay in the store's files. It also leaves
+//! the key's name in the schedule of expiry, and the values of transactions that were endorsed and never
+//! submitted. An [`Eraser`] deletes these, and then has the store rewrite its private columns.
+//!
+//! A transaction that was endorsed before the purge may be on its way, and must not be committed without
+//! its values. So they wait for [`GRACE`], and gateways refuse the transaction after half of that
+//! ([`may_be_erased`]).
+
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use weft_ledger::Ledger;
+use weft_ledger::Version;
+use weft_ledger::kv::column::{
+    ERASED_BELOW, EXPIRY, HashKey, LAST_PURGE_BLOCK, LAST_PURGE_TIME, PRIVATE_COLUMNS, PURGED,
+    TRANSIENT,
+};
+use weft_ledger::kv::{
+    Batch, Column, Direction, Durability, Entries, KeyRange, KvError, Value as _,
+};
+use weft_ledger::private::{Ending, Expiry};
+use weft_ledger::rwset::TxRwSet;
+use weft_protos::kvrwset::KvrwSet;
+use weft_protos::rwset::TxPvtReadWriteSet;
+use weft_protos::wire::decode_ordered;
+use weft_types::{BlockNumber, Timestamp};
+
+use super::expiry::CHUNK;
+use super::transient::height_of;
+
+/// How long a purged key's values wait for a transaction that was endorsed before the purge.
+pub const GRACE: Duration = Duration::from_secs(60);
+/// How long after its creation such a transaction can be submitted.
+pub const PURGED_SUBMIT_WINDOW: Duration = Duration::from_secs(GRACE.as_secs() / 2);
+/// The pause after an erasure that failed, or that a reader held up.
+const RETRY_PAUSE: Duration = Duration::from_secs(30);
+/// Small entries that are read or deleted at once.
+const SMALL_CHUNK: usize = 1024;
+
+/// Records in a block's write that it purges keys.
+pub(crate) fn note_purge(batch: &mut Batch, block: BlockNumber, now: Timestamp) {
+    batch.put_record(LAST_PURGE_BLOCK, block);
+    batch.put_record(LAST_PURGE_TIME, now.seconds().max(0).cast_unsigned());
+}
+
+/// Whether a transaction writes a key that may have been purged since it was `created`.
+///
+/// # Errors
+/// Fails when the store cannot be read.
+pub fn may_be_erased(
+    ledger: &Ledger,
+    rwset: &TxRwSet,
+    created: Timestamp,
+) -> Result<bool, KvError> {
+    let last = LAST_PURGE_TIME.get(&**ledger.kv())?;
+    if last.is_none_or(|last| last.cast_signed() < created.seconds()) {
+        return Ok(false);
+    }
+    for part in &rwset.namespaces {
+        for written in &part.collections {
+            let (namespace, collection) = (part.namespace.as_str(), written.collection.as_str());
+            for write in &written.hashed.hashed_writes {
+                let key = HashKey { namespace, collection, key_hash: &write.key_hash };
+                if PURGED.get(&**ledger.kv(), key)?.is_some() {
+                    return Ok(true);
+                }
+            }
+        }
+    }
+    Ok(false)
+}
+
+/// Erases the purged values of one open ledger.
+#[derive(Debug)]
+pub struct Eraser {
+    /// The pause between two erasures.
+    interval: Duration,
+    /// The newest purge when the ledger was opened. Earlier releases did not note it.
+    last_at_start: Option<BlockNumber>,
+    /// The erasure that waits for its grace to end.
+    begun: Option<Begun>,
+    not_before: Option<Instant>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Begun {
+    height: BlockNumber,
+    at: Instant,
+}
+
+impl Eraser {
+    /// It reads the record of every purged key.
+    ///
+    /// # Errors
+    /// Fails when the store cannot be read.
+    pub fn new(ledger: &Ledger, interval: Duration) -> Result<Self, KvError> {
+        let mut last_at_start = None;
+        for entry in entries(ledger, PURGED.raw(), SMALL_CHUNK) {
+            let version = Version::from_stored(entry?.1)
+                .map_err(|what| KvError::Corrupt { what: format!("a purge has no {what}") })?;
+            last_at_start = last_at_start.max(Some(version.block));
+        }
+        Ok(Self { interval, last_at_start, begun: None, not_before: None })
+    }
+
+    /// No file has a value that a block below this number has purged. It is the ledger's height
+    /// unless an erasure is due.
+    ///
+    /// # Errors
+    /// Fails when the store cannot be read.
+    pub fn erased_below(&self, ledger: &Ledger) -> Result<BlockNumber, KvError> {
+        // First, so that the purges of all these blocks are noted.
+        let height = ledger.height();
+        Ok(self.pending(ledger)?.unwrap_or(height))
+    }
+
+    /// The height of the last erasure, if a purge came after it.
+    fn pending(&self, ledger: &Ledger) -> Result<Option<BlockNumber>, KvError> {
+        let erased = ERASED_BELOW.get(&**ledger.kv())?.unwrap_or(0);
+        let last = LAST_PURGE_BLOCK.get(&**ledger.kv())?.max(self.last_at_start);
+        Ok((last >= Some(erased)).then_some(erased))
+    }
+
+    /// Erases if that is due. It blocks while the private columns are rewritten.
+    ///
+    /// # Errors
+    /// Fails when the store cannot be read or written. A later turn tries again.
+    pub fn turn(&mut self, ledger: &Ledger, now: impl Fn() -> Instant) -> Result<(), KvError> {
+        if self.pending(ledger)?.is_none() || self.not_before.is_some_and(|time| now() < time) {
+            return Ok(());
+        }
+        let begun = *self.begun.get_or_insert(Begun { height: ledger.height(), at: now() });
+        self.not_before = Some(now() + RETRY_PAUSE);
+        let waiting = waiting_values(ledger, begun.height)?;
+        if !waiting.is_empty() && now() < begun.at + GRACE {
+            self.not_before = Some(begun.at + GRACE);
+            return Ok(());
+        }
+        delete(ledger, TRANSIENT, &waiting)?;
+        delete(ledger, EXPIRY.raw(), &scheduled_names(ledger)?)?;
+        if !ledger.kv().erase(PRIVATE_COLUMNS)? {
+            return Ok(());
+        }
+        let mut batch = Batch::new();
+        batch.put_record(ERASED_BELOW, begun.height);
+        ledger.kv().write(batch, Durability::Synced)?;
+        self.begun = None;
+        self.not_before = Some(now() + self.interval);
+        Ok(())
+    }
+}
+
+/// The records of the transient store, from below `height`, that write a key which was purged since.
+fn waiting_values(ledger: &Ledger, height: BlockNumber) -> Result<Vec<Bytes>, KvError> {
+    let mut found = Vec::new();
+    for entry in entries(ledger, TRANSIENT, CHUNK) {
+        let (key, value) = entry?;
+        let Some(stored_at) = height_of(&key).filter(|stored_at| *stored_at < height) else {
+            continue;
+        };
+        // No transaction can use what cannot be decoded, and it expires.
+        let Ok(values) = decode_ordered::<TxPvtReadWriteSet>("private values", value) else {
+            continue;
+        };
+        if last_purge_in(ledger, values)?.is_some_and(|purge| purge.block >= stored_at) {
+            found.push(key);
+        }
+    }
+    Ok(found)
+}
+
+/// The newest purge of any written key.
+fn last_purge_in(ledger: &Ledger, values: TxPvtReadWriteSet) -> Result<Option<Version>, KvError> {
+    let mut last = None;
+    for part in values.ns_pvt_rwset {
+        for written in part.collection_pvt_rwset {
+            let set: KvrwSet = decode_ordered("private writes", written.rwset).unwrap_or_default();
+            for write in &set.writes {
+                let name = (part.namespace.as_str(), written.collection_name.as_str());
+                last = last.max(last_purge(ledger, name, &write.key)?);
+            }
+        }
+    }
+    Ok(last)
+}
+
+/// The entries of the schedule of expiry that name the key of a purged value.
+fn scheduled_names(ledger: &Ledger) -> Result<Vec<Bytes>, KvError> {
+    let mut found = Vec::new();
+    for entry in entries(ledger, EXPIRY.raw(), SMALL_CHUNK) {
+        let (stored, _) = entry?;
+        if let Ok(expiry) = Expiry::decode(&stored)
+            && let Ending::Value(key) = expiry.what
+            && last_purge(ledger, (expiry.namespace, expiry.collection), key)?
+                >= Some(expiry.version())
+        {
+            found.push(stored.clone());
+        }
+    }
+    Ok(found)
+}
+
+fn last_purge(
+    ledger: &Ledger,
+    (namespace, collection): (&str, &str),
+    key: &str,
+) -> Result<Option<Version>, KvError> {
+    let key_hash = ledger.suite().hash(key.as_bytes());
+    PURGED.get(&**ledger.kv(), HashKey { namespace, collection, key_hash: &key_hash })
+}
+
+fn delete(ledger: &Ledger, column: Column, keys: &[Bytes]) -> Result<(), KvError> {
+    keys.chunks(SMALL_CHUNK).try_for_each(|keys| {
+        let mut batch = Batch::new();
+        keys.iter().for_each(|key| batch.delete(column, key.clone()));
+        ledger.kv().write(batch, Durability::Buffered)
+    })
+}
+
+fn entries(ledger: &Ledger, column: Column, chunk: usize) -> Entries<'_> {
+    Entries::new(&**ledger.kv(), column, KeyRange::all(), Direction::Forward, chunk)
+}
