@@ -88,12 +88,14 @@ async fn revoke(
 }
 
 /// Carries out a command on CAs.
-pub(super) async fn ca(
-    dir: &Path,
-    CaCommand::Rollover(args): CaCommand,
-) -> Result<(), CommandError> {
+pub(super) async fn ca(dir: &Path, command: CaCommand) -> Result<(), CommandError> {
+    let mut request = crate::ca::Request::from(command);
     amend(dir, |manifest, state| {
-        for org in &args.orgs {
+        if request.orgs.is_empty() {
+            let own = manifest.organizations.iter().filter(|one| one.spec.external.is_none());
+            request.orgs = own.map(|one| one.name.clone()).chain([ORDERING.to_owned()]).collect();
+        }
+        for org in &request.orgs {
             let mut services = manifest.networks.iter_mut().map(|one| &mut one.spec.ordering);
             let (name, spec) = match services.find(|one| org == ORDERING || *org == one.msp_id) {
                 Some(ordering) => (ORDERING, &mut ordering.ca),
@@ -101,9 +103,12 @@ pub(super) async fn ca(
                     organization(manifest, org).map(|one| (one.name.as_str(), &mut one.spec.ca))?
                 }
             };
-            let last = state.rollovers.get(name).map(|last| (last.generation, last.phase));
-            let (begun, phase) = last.unwrap_or((0, Phase::Done));
-            spec.rollover = Some(args.spec(spec, begun, phase == Phase::Done, "0s"));
+            let last = state.rollovers.get(name);
+            let is_next = last.is_none_or(|last| {
+                last.phase == Phase::Done || (request.new_keys && !last.has_new_keys())
+            });
+            let begun = last.map_or(0, |last| last.generation);
+            spec.rollover = Some(request.spec(spec, begun, is_next, "0s"));
         }
         Ok(())
     })

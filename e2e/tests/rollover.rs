@@ -7,8 +7,11 @@ use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::servers::files_below;
 use crate::support::faults::{BFT, check, faketime};
-use crate::support::{BASIC, PATIENCE, now, user};
+use crate::support::{
+    BASIC, PATIENCE, authority, eventually, node_named, now, tls_of, user, user_tls, valid,
+};
 use tokio::process::Command;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_stream::StreamExt;
@@ -16,8 +19,12 @@ use weft_client::{Call, Gateway};
 use weft_config::block::bundle_from_block;
 use weft_e2e::load::{Pace, Persistent, assert_all_there};
 use weft_e2e::{LocalNetwork, connection, in_suite, programs};
+use weft_local::certificates::material::load_tls_roots;
+use weft_model::pki::RootUse;
 use weft_model::pki::rollover::Phase;
 use weft_msp::SigningIdentity;
+use weft_rpc::https::{Client, ClientOptions};
+use weft_rpc::tls::{ReloadingTls, RootSet};
 
 const EVERY_ROOT: &[&str] = &["ca", "rollover", "ordering", "org1", "org2"];
 const PACE: Pace = Pace { clients: 2, pause: Duration::from_millis(200) };
@@ -87,6 +94,67 @@ async fn roll_over(manifest: &str, work: impl AsyncFnOnce(&LocalNetwork)) {
 #[tokio::test(flavor = "multi_thread")]
 async fn every_root_of_a_bft_network_rolls_over_under_load() {
     roll_over(BFT, async |network| succeed(&mut weft(network, EVERY_ROOT)).await).await;
+}
+
+/// The content of every key file and password in the network's directory, but for those of retired CAs.
+fn credentials(network: &LocalNetwork) -> BTreeSet<Vec<u8>> {
+    let mut files = files_below(&network.dir());
+    files.retain(|file| {
+        let name = file.file_name().unwrap().to_str().unwrap();
+        let is_of_first_ca = ["ca/key.pem", "tlsca/key.pem"].iter().any(|ca| file.ends_with(ca));
+        (name.ends_with(".key") || ["key.pem", "password"].contains(&name)) && !is_of_first_ca
+    });
+    files.iter().map(|file| std::fs::read(file).unwrap()).collect()
+}
+
+/// Nothing that a copy of the directory has from before still works.
+async fn replace_keys(manifest: &str) {
+    let with_server = manifest.replace("mspId: Org1MSP", "mspId: Org1MSP\n  ca: {server: {}}");
+    let work = async |network: &LocalNetwork| {
+        let leaked = credentials(network);
+        let admins = ["org1", "ordering"].map(|org| user(network, org, "admin"));
+        let certificates = ["org1", "ordering"].map(|org| user_tls(network, org, "admin"));
+        // One that the thief issues with the CA's key, so that no list could name it.
+        let ca = authority(network, "ordering", RootUse::Tls);
+        let forged = tls_of(&ca, valid(&ca));
+        succeed(&mut weft(network, &["ca", "replace-keys"])).await;
+
+        let new = credentials(network);
+        assert!(new.len() > leaked.len() && new.is_disjoint(&leaked));
+        for admin in admins {
+            let gateway = gateway_for(network, admin);
+            let refusal = gateway.evaluate(Call::new("asset", "Get", ["a"])).await.unwrap_err();
+            assert!(format!("{refusal:?}").contains("access denied"), "{refusal:?}");
+        }
+        let url =
+            format!("https://{}/participation/v1/channels", node_named(network, "orderer0").extra);
+        let roots = load_tls_roots(&network.layout(), "ordering").unwrap();
+        let list = async |certificate| {
+            let roots = roots.iter().map(|ca| ca.der().to_vec().into()).collect();
+            let roots = RootSet::fixed(roots).unwrap();
+            let tls = ReloadingTls::from_parts(Some(certificate), roots, RootSet::new());
+            Client::new(tls, ClientOptions::default()).get(&url).await.map(|answer| answer.status)
+        };
+        assert!(list(user_tls(network, "ordering", "admin")).await.unwrap().is_success());
+        for certificate in certificates.into_iter().chain([forged]) {
+            // The listener reads its roots at its own pace.
+            eventually("the handshake fails", || async {
+                list(certificate.clone()).await.is_err()
+            })
+            .await;
+        }
+    };
+    roll_over(&with_server, work).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn all_keys_of_a_raft_network_are_replaced_under_load() {
+    replace_keys(BASIC).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn all_keys_of_a_bft_network_are_replaced_under_load() {
+    replace_keys(BFT).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -130,6 +130,26 @@ pub async fn revoke(story: &Story, company: &Company) {
 }
 
 pub async fn roll_over(story: &Story, company: &Company) {
+    change_cas(story, company, &format!("weft ca rollover {} ordering", company.name)).await;
+}
+
+pub async fn replace_keys(story: &Story, company: &Company) {
+    let key_of = |file: &Path| {
+        Certificate::from_pem(&fs::read_to_string(file).unwrap()).unwrap().public_key().clone()
+    };
+    let keys = || Vec::from_iter(company.certificate_files().iter().map(|file| key_of(file)));
+    let leaked = keys();
+    let admin = company.user("admin");
+    change_cas(story, company, "weft ca replace-keys").await;
+    assert!(keys().iter().all(|key| !leaked.contains(key)));
+    for member in story.members() {
+        let channel = member.network.channel().unwrap();
+        let refusal = member.peer_for(&admin).unwrap().chain_info(&channel).await.unwrap_err();
+        assert!(format!("{refusal:?}").contains("access denied"), "{refusal:?}");
+    }
+}
+
+async fn change_cas(story: &Story, company: &Company, command: &str) {
     let old = trusted_cas(company, company).await.unwrap();
     let has_ended = async || -> anyhow::Result<()> {
         let rollovers = company.network.state()?.rollovers;
@@ -143,7 +163,7 @@ pub async fn roll_over(story: &Story, company: &Company) {
         Ok(())
     };
     let rollover = async {
-        story.run(company, &format!("weft ca rollover {} ordering", company.name)).await;
+        story.run(company, command).await;
         until("the rollover ends", Instant::now() + ROLLOVER_PATIENCE, has_ended).await;
         story.await_everywhere("the config has the new CAs alone", PATIENCE, trusts_new).await;
         story.await_members().await;

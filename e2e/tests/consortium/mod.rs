@@ -18,7 +18,9 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::support::faults::faketime;
-use chapters::{admit, expel, found, leave, renew, restore, revoke, roll_over, upgrade};
+use chapters::{
+    admit, expel, found, leave, renew, replace_keys, restore, revoke, roll_over, upgrade,
+};
 use story::Story;
 
 /// Names the file of the clock in the process that runs under it.
@@ -36,6 +38,19 @@ async fn three_companies_join_upgrade_revoke_and_leave() {
         story.chapter("upgrade", upgrade(&story, bakery)).await;
         story.chapter("revoke", revoke(&story, mill)).await;
         story.chapter("leave", leave(&story, bakery)).await;
+    };
+    story.under_load(Box::pin(plot)).await;
+}
+
+/// With two consenters, neither can be spared.
+#[tokio::test(flavor = "multi_thread")]
+async fn one_of_two_companies_replaces_all_its_keys() {
+    let story = Story::of(&["farm", "mill"]);
+    let [farm, mill] = story.companies();
+    story.chapter("found", found(&story, farm)).await;
+    let plot = async {
+        story.chapter("admit", admit(&story, mill)).await;
+        story.chapter("replace all keys", replace_keys(&story, mill)).await;
     };
     story.under_load(Box::pin(plot)).await;
 }

@@ -26,6 +26,7 @@ const COVERED: &[(&str, u64, &str, &str)] = &[
     ("Kafka bookmark", 1, "5e2aab0c/kafka", ORDERER_STORE),
     ("Kafka record", 1, "5e2aab0c/kafka", "./brokers/*weft*/*.log"),
     ("Data key", 1, "5e2aab0c/encrypted", "*/DATA-KEY"),
+    ("Data key", 2, "unreleased/encrypted", "*/DATA-KEY"),
     ("CA registry", 1, "5e2aab0c/applications", "*/cas/*/CURRENT"),
     ("Build of a package", 1, "d2ff55d7/applications", "*/build/build.json"),
     ("Network directory", 1, "07050c4/solo", "./net/state.json"),

@@ -25,6 +25,7 @@ pub mod channel;
 pub mod context;
 pub mod endpoints;
 pub mod error;
+mod generated;
 pub mod group;
 pub mod msps;
 pub mod namespaces;

@@ -39,7 +39,10 @@ pub async fn advance(
             return Ok(Some(Finding::yes(
                 kind::ROLLED_OVER,
                 "Done",
-                format!("{phase} to generation {generation}"),
+                match record.has_new_keys() {
+                    true => format!("{phase} to generation {generation}, and all keys are new"),
+                    false => format!("{phase} to generation {generation}"),
+                },
             )));
         }
     };

@@ -243,6 +243,42 @@ async fn a_record_that_is_lost_or_outdated_does_not_turn_a_roll_over_back() {
     assert_eq!(state(), before);
 }
 
+/// The values of the Secrets with these names that authenticate somebody.
+fn credentials(server: &ApiServer, names: &[&str]) -> Vec<Value> {
+    let keys = [key::SIGN_KEY, key::TLS_KEY, key::PASSWORD];
+    let of = |name: &&str| keys.map(|key| secret(server, name).unwrap()["data"][key].clone());
+    names.iter().flat_map(of).filter(|value| !value.is_null()).collect()
+}
+
+#[tokio::test]
+async fn after_a_leak_every_key_and_password_is_replaced_once() {
+    const ALL: &[&str] = &[PEER, "org1-user-admin", "org1-ca-server"];
+    let server = running().await;
+    set_ca(&server, json!({"server": {}})).await;
+    let leaked = credentials(&server, ALL);
+    let leaked_peer = secret(&server, PEER).unwrap()["data"].clone();
+    set_ca(&server, json!({"server": {}, "rollover": {"generation": 1, "newKeys": true}})).await;
+    assert_eq!(credentials(&server, ALL), leaked);
+    // The record counts, not a manifest that was reverted.
+    set_ca(&server, json!({"server": {}})).await;
+    enter(&server, "Reissuing").await;
+    let new = credentials(&server, ALL);
+    assert!(new.len() == 5 && new.iter().all(|value| !leaked.contains(value)));
+    let settings = server.object("ConfigMap", NAMESPACE, "org1-ca-server").unwrap();
+    assert!(settings["data"][key::SETTINGS].as_str().unwrap().contains("generation: 1"));
+    enter(&server, "Done").await;
+    says(&server, "RolledOver", "Done", "all keys are new");
+
+    set_ca(&server, json!({"server": {}, "rollover": {"generation": 2}})).await;
+    enter(&server, "Reissuing").await;
+    assert!(peer_is_from(&server, "org1-ca-2"));
+    assert_eq!(credentials(&server, ALL), new);
+    // An old Secret returns.
+    server.edit("Secret", NAMESPACE, PEER, |peer| peer["data"] = leaked_peer);
+    settled(&server).await;
+    assert!(credentials(&server, &[PEER]).iter().all(|value| !leaked.contains(value)));
+}
+
 #[tokio::test]
 async fn a_roll_over_says_whose_signature_a_channel_waits_for() {
     let server = running().await;

@@ -1,22 +1,23 @@
-//! `kubectl weft ca rollover`: it changes the spec, and the operator does the rest.
+//! `kubectl weft ca`: it changes the spec, and the operator does the rest.
 
 use kube::ResourceExt;
 use serde_json::json;
 use weft_api::{CaSpec, Condition, RolloverSpec};
 use weft_cli::answer::CommandError;
-use weft_cli::ca::{CaCommand, RolloverArgs};
+use weft_cli::ca::{CaCommand, Request};
 use weft_objects::conditions::{is_true, kind};
 
 use super::context::{Context, retrying};
 use super::objects::Objects;
 
 /// Runs the command.
-pub(crate) async fn run(
-    context: &Context,
-    CaCommand::Rollover(args): CaCommand,
-) -> Result<(), CommandError> {
-    for org in &args.orgs {
-        let object = retrying(async || ask(context, &args, org).await).await?;
+pub(crate) async fn run(context: &Context, command: CaCommand) -> Result<(), CommandError> {
+    let mut request = Request::from(command);
+    if request.orgs.is_empty() {
+        request.orgs = with_keys_here(&Objects::read(context).await?)?;
+    }
+    for org in &request.orgs {
+        let object = retrying(async || ask(context, &request, org).await).await?;
         eprintln!(
             "{org} rolls over: kubectl wait -n {} --for condition=RolledOver {object}",
             context.namespace
@@ -25,11 +26,33 @@ pub(crate) async fn run(
     Ok(())
 }
 
+/// The organizations of the namespace's only network whose nodes and users run here.
+fn with_keys_here(objects: &Objects) -> Result<Vec<String>, CommandError> {
+    let [network] = &objects.networks[..] else {
+        return Err("name the organizations: the namespace has no network, or several".into());
+    };
+    let ordering = &network.spec.ordering;
+    let orderers = (ordering.replicas > 0).then(|| ("ordering".to_owned(), &ordering.ca));
+    let own = objects.organizations.iter().filter(|one| one.spec.external.is_none());
+    let all = Vec::from_iter(own.map(|one| (one.name_any(), &one.spec.ca)).chain(orderers));
+    if let Some((name, _)) = all.iter().find(|(_, ca)| ca.external.is_some()) {
+        let remedy = "replace and revoke its keys there, and name the other organizations";
+        return Err(format!("others run the CAs of {name}: {remedy}").into());
+    }
+    Ok(all.into_iter().map(|(name, _)| name).collect())
+}
+
 /// Returns the object that was changed, as `kubectl` names it.
-async fn ask(context: &Context, args: &RolloverArgs, org: &str) -> Result<String, CommandError> {
+async fn ask(context: &Context, request: &Request, org: &str) -> Result<String, CommandError> {
     let next = |spec: &CaSpec, begun: Option<u32>, conditions: &[Condition]| {
-        let is_done = begun.is_none() || is_true(conditions, kind::ROLLED_OVER);
-        json!({"ca": {"rollover": args.spec(spec, begun.unwrap_or(0), is_done, &RolloverSpec::default_overlap())}})
+        // No status says whether a rollover that is under way has new keys.
+        let is_next = request.new_keys || begun.is_none() || is_true(conditions, kind::ROLLED_OVER);
+        let next =
+            request.spec(spec, begun.unwrap_or(0), is_next, &RolloverSpec::default_overlap());
+        let mut rollover = json!(next);
+        // A merge removes only the fields that are null.
+        rollover["newKeys"] = json!(next.new_keys.then_some(true));
+        json!({"ca": {"rollover": rollover}})
     };
     let objects = Objects::read(context).await?;
     let networks =

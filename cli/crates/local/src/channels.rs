@@ -7,6 +7,7 @@ pub(crate) mod agreement;
 pub(crate) mod desired;
 pub(crate) mod driver;
 pub(crate) mod founding;
+pub(crate) mod orderer_keys;
 pub mod overview;
 pub(crate) mod settling;
 pub(crate) mod signers;

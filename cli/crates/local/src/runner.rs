@@ -25,6 +25,7 @@ use self::planning::Planner;
 use self::undo::{can_undo, undo};
 use crate::certificates::issuing::{barred_users, update_records};
 use crate::channels::founding::check_ledgers;
+use crate::channels::orderer_keys::replace_orderer_keys;
 use crate::channels::settling::{record_heights, settle_channels};
 use crate::channels::standing::ChannelFacts;
 use crate::contracts::deployment::{begin_chaincode, finish_chaincode, without_channel};
@@ -235,6 +236,7 @@ impl Runner {
         let keys: Vec<String> = begun.iter().flat_map(|(.., one)| one.keys()).collect();
         let _watch = programs::report_exits(&self.local.state, &keys, &progress);
         self.reached.clear();
+        replace_orderer_keys(&mut self.local).await?;
         for (channel, result) in
             channels.iter().zip(settle_channels(&mut self.local, &channels).await?)
         {

@@ -137,6 +137,10 @@ pub struct RolloverSpec {
     #[serde(default = "RolloverSpec::default_overlap")]
     #[schemars(regex(pattern = DURATION))]
     pub overlap: String,
+    /// Whether all nodes and users get new keys too, as they must after a leak. The CA server then
+    /// forgets all secrets. It counts when `generation` is raised; set a short `overlap` with it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub new_keys: bool,
     /// The subject of the next identity CA, such as `O=Org1MSP, CN=ca.Org1MSP`; the present CA's
     /// when absent. Another subject changes the id by which contracts know each user.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -95,6 +95,41 @@ impl Goal<'_> {
         nodes: &[NodeRef],
         described: &[ChannelId],
     ) -> Result<(), Missing> {
+        let followed =
+            |subject: &Subject<'_>, newest: &Newest| self.at_channel(access, subject, newest);
+        self.at_each_channel(access, nodes, described, followed).await?;
+        for node in nodes {
+            if node.organization != ELSEWHERE && node.msp_id == *self.msp_id {
+                self.at_node(access, node).await.map_err(Missing::here)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether no channel pins an old certificate of the orderer `holder`, so that it can change its keys.
+    ///
+    /// # Errors
+    /// The first channel that does, or cannot be asked.
+    pub async fn has_repinned(
+        &self,
+        access: &Access,
+        nodes: &[NodeRef],
+        described: &[ChannelId],
+        holder: &str,
+    ) -> Result<(), Missing> {
+        let repinned = |subject: &Subject<'_>, newest: &Newest| {
+            self.check_pins(access, subject, &newest.bundle, |name| name == holder)
+        };
+        self.at_each_channel(access, nodes, described, repinned).await
+    }
+
+    async fn at_each_channel(
+        &self,
+        access: &Access,
+        nodes: &[NodeRef],
+        described: &[ChannelId],
+        check: impl Fn(&Subject<'_>, &Newest) -> Result<(), Missing>,
+    ) -> Result<(), Missing> {
         let mut here = nodes.to_vec();
         here.retain(|node| node.organization != ELSEWHERE);
         let seen = observe(access, &here).await;
@@ -109,12 +144,7 @@ impl Goal<'_> {
         for id in &channels {
             let subject = Subject { id, is_described: described.contains(id), nodes, seen: &seen };
             if let Some(newest) = self.newest(access, &subject).await? {
-                self.at_channel(access, &subject, &newest)?;
-            }
-        }
-        for node in &here {
-            if node.msp_id == *self.msp_id {
-                self.at_node(access, node).await.map_err(Missing::here)?;
+                check(&subject, &newest)?;
             }
         }
         Ok(())
@@ -196,16 +226,8 @@ impl Goal<'_> {
         if key_ids(msp.cas()) != key_ids(self.msp.cas()) {
             return Err(subject.missing("does not have the changed MSP yet", needs_others));
         }
-        let is_outdated = |pinned: &Certificate| {
-            let is_issuer = |ca: &Certificate| pinned.verify_signed_by(ca).is_ok();
-            msp.cas().any(is_issuer) && !self.issuing.into_iter().any(is_issuer)
-        };
-        if self.phase == Phase::Reissuing
-            && let Some(old) = pinned(bundle).find(is_outdated)
-        {
-            let holder = old.subject_cn().unwrap_or("a consenter");
-            let why = format!("still pins an old certificate of {holder}");
-            return Err(subject.missing(&why, needs_others));
+        if self.phase == Phase::Reissuing {
+            self.check_pins(access, subject, bundle, |_| true)?;
         }
         // Peers keep the ledger of a channel that their organization has left.
         let mut members =
@@ -222,7 +244,34 @@ impl Goal<'_> {
         }
     }
 
-    async fn at_node(&self, access: &Access, node: &NodeRef) -> Result<(), String> {
+    /// Checks that the consenters with these names have certificates of the issuing CAs.
+    fn check_pins(
+        &self,
+        access: &Access,
+        subject: &Subject<'_>,
+        bundle: &Bundle,
+        is_meant: impl Fn(&str) -> bool,
+    ) -> Result<(), Missing> {
+        let Some(msp) = bundle.msps().get(self.msp_id.as_str()) else { return Ok(()) };
+        for pinned in pinned(bundle) {
+            let holder = pinned.subject_cn().unwrap_or("a consenter");
+            let is_issuer = |ca: &Certificate| pinned.verify_signed_by(ca).is_ok();
+            if is_meant(holder)
+                && msp.cas().any(is_issuer)
+                && !self.issuing.into_iter().any(is_issuer)
+            {
+                let why = format!("still pins an old certificate of {holder}");
+                return Err(subject.missing(&why, has_other_orderers(access, bundle)));
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether one node has followed the phase.
+    ///
+    /// # Errors
+    /// What it lacks.
+    pub async fn at_node(&self, access: &Access, node: &NodeRef) -> Result<(), String> {
         let cas = reports::read(access, node).await.map_err(|_| silent(node))?.cas;
         if cas.trusted != key_ids(self.msp.cas()) {
             return Err(format!("{} has not read the changed MSP yet", node.name));

@@ -130,6 +130,8 @@ pub mod annotation {
     pub const CA_SECRETS: &str = "weft.dev/ca-secrets";
     /// On a ConfigMap with an MSP: the record of the roll-over that it follows from.
     pub const ROLLOVER: &str = "weft.dev/rollover";
+    /// On a Secret outside the MSP: the generation of the roll-over that last replaced it after a leak.
+    pub const SECRETS_GENERATION: &str = "weft.dev/secrets-generation";
     /// On the Deployment of a package: the package's id.
     pub const PACKAGE_ID: &str = "weft.dev/package-id";
     /// On a ConfigMap with a genesis block that the operator made: the uid of that `Channel`.
@@ -261,6 +263,8 @@ pub mod key {
     pub const ENCRYPTION_CERT: &str = "enc.crt";
     /// Identity Secret: its key, PKCS#8 PEM.
     pub const ENCRYPTION_KEY: &str = "enc.key";
+    /// Identity Secret: its earlier keys for encryption, PKCS#8 PEM.
+    pub const EARLIER_ENCRYPTION_KEYS: &str = "enc-earlier.key";
     /// Contract Secret: roots of the TLS certificates of the peers with which it registers. The
     /// Secret has [`TLS_CERT`] and [`TLS_KEY`], too.
     pub const CONTRACT_ROOTS: &str = "ca.crt";

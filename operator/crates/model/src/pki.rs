@@ -300,6 +300,8 @@ pub enum Reason {
     Revoked,
     /// Those who renew it have put another one into its Secret.
     Replaced,
+    /// Its key [may have leaked](rollover::Rollover::has_leaked).
+    Leaked,
 }
 
 impl fmt::Display for Reason {
@@ -311,6 +313,7 @@ impl fmt::Display for Reason {
             Reason::OtherIssuer => "another CA had signed it",
             Reason::Revoked => "it was revoked",
             Reason::Replaced => "its Secret had another one",
+            Reason::Leaked => "all keys were replaced",
             Reason::Hosts => "it did not name every host or package",
             Reason::Subject => "it stated another name or role",
             Reason::Attributes => "it stated other attributes",

@@ -11,7 +11,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt;
 use weft_crypto::{Certificate, Crl};
 use weft_model::bundle;
-use weft_model::pki::rollover::{CaRef, Phase, Rollover};
+use weft_model::pki::rollover::{CaRef, Phase, Rollover, check_tls_root};
 use weft_model::pki::{Register, RootUse, fingerprint};
 use weft_model::text::report;
 use weft_msp::folder::FolderParts;
@@ -99,7 +99,7 @@ pub async fn ensure(context: &Context, spec: &GroupSpec) -> Result<Cas, GroupErr
 
     let mut held_up = None;
     if let Some(generation) = Rollover::due(rollover.as_ref(), &spec.ca) {
-        match reader.begin(generation, &issuing, &pair).await {
+        match reader.begin(generation, rollover.as_ref(), &issuing, &pair).await {
             Ok(begun) => rollover = Some(begun),
             // The present CAs go on renewing.
             Err(error) => held_up = Some(Finding::no(kind::ROLLED_OVER, "Waiting", report(&error))),
@@ -120,6 +120,7 @@ pub async fn ensure(context: &Context, spec: &GroupSpec) -> Result<Cas, GroupErr
     {
         rollover::record(context, spec, last).await?;
     }
+    let pair = pair.after(rollover.clone());
     let mut lists = bundle::revocation_lists(&bundle).unwrap_or_default();
     lists.extend(kept_lists(context, spec).unwrap_or_default());
     let server = server::ask(context, spec, &pair, &mut lists).await;
@@ -322,6 +323,7 @@ impl Reader<'_> {
     async fn begin(
         &mut self,
         generation: u32,
+        last: Option<&Rollover>,
         present: &[Source; 2],
         pair: &CaPair,
     ) -> Result<Rollover, GroupError> {
@@ -334,6 +336,8 @@ impl Reader<'_> {
                 return Err(CaError::Same { secret: source.secret.clone() }.into());
             }
         }
+        check_tls_root(pair.tls().chain(), cas[1].chain(), &spec.ca)
+            .map_err(|source| CaError::Unusable { secret: next[1].secret.clone(), source })?;
         let refs = |sources: &[Source; 2], cas: [&Ca; 2]| {
             [0, 1].map(|at| CaRef {
                 place: sources[at].secret.clone(),
@@ -344,7 +348,7 @@ impl Reader<'_> {
             (refs(present, [pair.identity(), pair.tls()]), refs(&next, cas.each_ref()));
         let lists = bundle::revocation_lists(self.bundle).unwrap_or_default();
         pair.clone().beside(cas)?.revoking(&lists, &spec.ca.revoked, context.now())?;
-        let begun = Rollover::begin(generation, old, new, context.now());
+        let begun = Rollover::begin(generation, old, new, context.now()).after(last, &spec.ca);
         rollover::record(context, spec, &begun).await?;
         Ok(begun)
     }

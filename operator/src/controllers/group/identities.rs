@@ -9,7 +9,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use weft_crypto::LeafUsage;
 use weft_model::pki::{Barred, Holding};
 use weft_model::{Certificates, pki, text};
-use weft_objects::group::{GroupSpec, Identity, Renewal};
+use weft_objects::group::{GroupSpec, Identity, Renewal, Wanted};
 use weft_objects::identity::turn::{Turn, takes_a_turn};
 use weft_objects::identity::{Ensured, Hold, Issued, SecretData, holding};
 use weft_objects::names::{key, label};
@@ -135,8 +135,15 @@ impl Issuer<'_> {
         let mut has_changed = false;
         let ensured = match keys {
             Keys::Here(cas, _) => {
-                let issue = |data: Option<&SecretData>| {
-                    identity.wanted.ensure(cas, data, hold, context.now())
+                let issue = |current: Option<&SecretData>| match (&identity.wanted, current, turn) {
+                    (Wanted::Identity(leaves), Some(current), Some(turn))
+                        if cas.awaits_new_keys(leaves, current) =>
+                    {
+                        // The turn follows from the cache.
+                        let turn = if data == Some(current) { turn } else { Turn::default() };
+                        cas.ensure_in_turn(leaves, current, turn, context.now())
+                    }
+                    _ => identity.wanted.ensure(cas, current, hold, context.now()),
                 };
                 let mut ensured = issue(data)?;
                 if ensured.data.is_some() {
@@ -147,6 +154,9 @@ impl Issuer<'_> {
                     let held = ensured.data.as_ref().map(|data| holding(data, user_of(identity)));
                     self.write(identity, live, &mut ensured).await?;
                     self.written.extend(held.filter(|_| !ensured.issued.is_empty()));
+                }
+                if ensured.held == Some(pki::Reason::Leaked) {
+                    found.waiting.insert(identity.holder.clone());
                 }
                 ensured
             }

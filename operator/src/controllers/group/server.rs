@@ -13,6 +13,7 @@ use weft_objects::resources::ca_server::CaServer;
 use super::error::GroupError;
 use super::secrets::Secrets;
 use crate::controllers::context::Context;
+use crate::controllers::generated;
 use crate::controllers::pods::{self, Workload, is_ready};
 use crate::controllers::stores::find;
 
@@ -44,11 +45,16 @@ pub(super) async fn apply(
     };
     let set = server.stateful_set(&context.node_image, spec.hibernated);
     let set = set.map_err(NodeError::Resource).map_err(GroupError::Node)?;
-    if find(&context.stores.secrets, &spec.namespace, &name).is_none() {
+    let generation = cas.secrets_generation();
+    if !generated::is_current(context, &spec.namespace, &name, generation) {
         let password = ByteString(hex::encode(weft_crypto::random_bytes::<16>()?).into());
-        Secrets { context, spec }
-            .create(&name, [(key::PASSWORD.to_owned(), password)].into())
-            .await?;
+        let data = [(key::PASSWORD.to_owned(), password)].into();
+        let secret = Secrets { context, spec }.build(&name, data);
+        // The registry must not begin its new generation with the leaked password. The other writer's
+        // change has the group reconciled again.
+        if !generated::write(context, secret, generation).await? {
+            return Ok(());
+        }
     }
     // It is made once, and its owners may enlarge it.
     if claim.is_none() {

@@ -43,7 +43,8 @@ pub(super) async fn unsettled(
     let mut unsettled: BTreeSet<String> = unpinned.map(|orderer| orderer.node.name).collect();
     // Otherwise every renewal keeps the key, and an orderer votes with either certificate.
     let ca = &network.ordering.ca;
-    if ca.external.is_some() || !ca.revoked.is_empty() {
+    let has_new_keys = ca.rollover.as_ref().is_some_and(|rollover| rollover.new_keys);
+    if ca.external.is_some() || !ca.revoked.is_empty() || has_new_keys {
         let access = endpoints::access(context, snapshot, network);
         let asked: Vec<_> =
             nodes.iter().map(|node| still_to_load(context, &access, node)).collect();

@@ -14,6 +14,7 @@ use prost::Message as _;
 use weft_api::{ChannelUpdate, ConsoleSpec, DeletionPolicy, Organization};
 use weft_model::bundle;
 use weft_model::pki::RootUse;
+use weft_model::pki::rollover::Rollover;
 use weft_objects::conditions::{Finding, kind};
 use weft_objects::credentials::SecretError;
 use weft_objects::group::{GroupSpec, Volume, is_blank};
@@ -25,6 +26,7 @@ use weft_protos::common::{ConfigSignature, ConfigUpdateEnvelope};
 
 use crate::apply::{ApplyError, Refusals};
 use crate::controllers::context::Context;
+use crate::controllers::generated;
 use crate::controllers::group::apply::Applied;
 use crate::controllers::group::objects::Objects;
 use crate::controllers::pods::{self, Workload};
@@ -121,11 +123,15 @@ async fn write(
         Err(error) => return no("InvalidSpec", error.to_string()),
     };
     let size_refused = write_claim(context, &console).await?;
-    if find(&context.stores.secrets, &group.namespace, &group.group.console_backup_tls()).is_none()
-    {
+    let generation = Rollover::secrets_generation(objects.cas.rollover.as_ref());
+    if !generated::is_current(
+        context,
+        &group.namespace,
+        &group.group.console_backup_tls(),
+        generation,
+    ) {
         match backup_tls::secret(&console, context.now()) {
-            // One that the cache does not show yet stays.
-            Ok(secret) => _ = context.applier.create(&secret).await?,
+            Ok(secret) => _ = generated::write(context, secret, generation).await?,
             Err(error) => return no("Starting", weft_model::text::report(&error)),
         }
     }

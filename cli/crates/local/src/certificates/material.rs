@@ -5,6 +5,8 @@
 //! replaced. Leaves follow [`pki::due`]: issued when missing, renewed
 //! with the same key.
 
+mod leaves;
+pub(crate) mod next_keys;
 mod places;
 pub mod register;
 pub(crate) mod roots;
@@ -15,12 +17,10 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use weft_api::{CaSpec, UserSpec};
-use weft_crypto::{Certificate, Crl, LeafUsage, PrivateKey};
+use weft_crypto::{Certificate, Crl};
 use weft_model::Certificates;
 use weft_model::pki::rollover::{self, CaRef, Rollover};
-use weft_model::pki::{
-    self, CaChain, CaFault, CaSubject, Cause, Fresh, IssueError, Leaf, Reason, Register, RootUse,
-};
+use weft_model::pki::{self, CaChain, CaFault, CaSubject, Cause, Leaf, Reason, Register, RootUse};
 use weft_msp::SigningIdentity;
 use weft_msp::folder::{self, FolderParts, entry};
 use weft_package::PackageId;
@@ -59,8 +59,8 @@ pub struct OrgMaterial {
     pub(crate) places: [String; 2],
     /// The other two during a roll-over.
     beside: Option<[CaChain; 2]>,
-    /// Whether a roll-over has ever begun.
-    rolled: bool,
+    /// The last roll-over.
+    pub(crate) rollover: Option<Rollover>,
     revocation_lists: Vec<Crl>,
     /// What it has issued, as of [`OrgMaterial::settle`].
     pub(crate) register: Register,
@@ -101,7 +101,7 @@ impl OrgMaterial {
             issuing,
             places,
             beside: beside.transpose()?,
-            rolled: last.is_some(),
+            rollover: last.cloned(),
             revocation_lists: Vec::new(),
             register: Register::default(),
         };
@@ -200,13 +200,16 @@ impl OrgMaterial {
         };
         rollover::check_overlap(&self.issuing[0], &then.issuing[0])
             .map_err(|fault| self.refused(fault))?;
+        rollover::check_tls_root(&self.issuing[1], &then.issuing[1], spec).map_err(|source| {
+            MaterialError::Root { folder: folder.join(&then.places[1]), source: source.into() }
+        })?;
         then.revoke(Vec::new(), &[], now)?;
         then.check(&folder, leaves, now)?;
         pki::check_successor(present, then.issuing[0].certificate(), spec).map_err(|source| {
             MaterialError::Root { folder: folder.join(&then.places[0]), source: source.into() }
         })?;
         then.write_roots(layout)?;
-        Ok(Rollover::begin(next, self.refs(), then.refs(), now))
+        Ok(Rollover::begin(next, self.refs(), then.refs(), now).after(self.rollover.as_ref(), spec))
     }
 
     fn refs(&self) -> [CaRef; 2] {
@@ -295,7 +298,7 @@ impl OrgMaterial {
         let signing = self.ensure_leaf(identity, &cert, &key, now)?;
         // A folder from elsewhere stays as it is for as long as the MSP does.
         if signing.is_some()
-            || self.rolled
+            || self.rollover.is_some()
             || !self.revocation_lists.is_empty()
             || !msp.join(entry::CA_CERTS).exists()
         {
@@ -317,7 +320,7 @@ impl OrgMaterial {
         now: Timestamp,
     ) -> Result<Option<Issued>, MaterialError> {
         let issued = self.ensure_leaf(tls, &paths.cert, &paths.key, now)?;
-        if issued.is_some() || self.rolled || !paths.root.exists() {
+        if issued.is_some() || self.rollover.is_some() || !paths.root.exists() {
             self.write_tls_roots(&paths.root)?;
         }
         Ok(issued)
@@ -349,71 +352,6 @@ impl OrgMaterial {
         Ok(issued)
     }
 
-    /// Issues a certificate when it is due; the key that is there is kept, unless it is revoked. A
-    /// certificate that was issued elsewhere is kept too, whatever it says, until it is revoked or its
-    /// CA goes.
-    fn ensure_leaf(
-        &self,
-        leaf: &Leaf,
-        cert: &Path,
-        path: &Path,
-        now: Timestamp,
-    ) -> Result<Option<Issued>, MaterialError> {
-        let [identity, tls] = &self.issuing;
-        let (ca, subject) = match leaf.usage {
-            LeafUsage::Identity => (identity, leaf.common_name.clone()),
-            LeafUsage::Encryption => (identity, format!("{} (encryption)", leaf.common_name)),
-            LeafUsage::Tls => (tls, format!("{} (TLS)", leaf.common_name)),
-        };
-        let found = read_certificate(cert)?;
-        let is_listed = |one: &Certificate| pki::is_revoked(&self.revocation_lists, one);
-        if found.as_ref().is_some_and(|found| !self.is_ours(found, leaf, ca) && !is_listed(found)) {
-            return Ok(None);
-        }
-        let key = path.exists().then(|| weft_keystore::open(path));
-        let key = key.transpose().map_err(MaterialError::key(path))?;
-        let current = pki::usable(found, key.as_ref());
-        let is_revoked = current.as_ref().is_some_and(is_listed);
-        let keeps_key =
-            !current.as_ref().is_some_and(|one| pki::is_key_revoked(&self.revocation_lists, one));
-        let (reason, key) =
-            match pki::due(leaf, current.as_ref(), ca.certificate(), now, &self.certificates) {
-                _ if is_revoked && keeps_key => (Reason::Revoked, key),
-                // A key in a token is for its owner to replace.
-                _ if is_revoked && key.as_ref().is_some_and(is_held) => return Ok(None),
-                _ if is_revoked => (Reason::Revoked, None),
-                Some(reason) => (reason, key),
-                None => return Ok(None),
-            };
-        let is_new = key.is_none();
-        let failed = |source: IssueError| MaterialError::Issue {
-            subject: subject.clone(),
-            key: path.to_owned(),
-            source,
-        };
-        let Fresh { certificate, key, reason } =
-            pki::issue(leaf, key, ca.issuer(), reason, now, &self.certificates).map_err(failed)?;
-        if let Some(old) = current.filter(|_| leaf.usage == LeafUsage::Tls) {
-            ca.check_tls_successor(&old, &certificate, now)
-                .map_err(|fault| failed(IssueError::Refused(fault.into())))?;
-        }
-        if is_new {
-            files::write(path, key.to_pkcs8_pem().map_err(MaterialError::key(path))?.as_bytes())?;
-        }
-        // Connections show those between it and the root as well.
-        let above = ca.below_root().filter(|_| leaf.usage == LeafUsage::Tls).map(Certificate::pem);
-        update(cert, &(certificate.pem() + &above.collect::<String>()))?;
-        Ok(Some(Issued { subject, reason }))
-    }
-
-    fn is_ours(&self, found: &Certificate, leaf: &Leaf, ca: &CaChain) -> bool {
-        let is_from = |ca: &CaChain| found.verify_signed_by(ca.certificate()).is_ok();
-        match found.subject_cn() == Some(leaf.common_name.as_str()) {
-            true => is_from(ca) || self.rolled,
-            false => self.beside.iter().flatten().any(is_from),
-        }
-    }
-
     /// The certificates and lists of the MSP.
     pub(crate) fn public_parts(&self) -> FolderParts {
         let of = |[identity, tls]: &[CaChain; 2]| pki::msp_parts(identity, tls);
@@ -441,7 +379,7 @@ impl OrgMaterial {
         ];
         let found =
             lists.iter().filter_map(|list| folder.join(list).read_dir().ok()).flatten().flatten();
-        for path in found.map(|entry| entry.path()).filter(|_| self.rolled) {
+        for path in found.map(|entry| entry.path()).filter(|_| self.rollover.is_some()) {
             if !all.iter().any(|file| path.ends_with(&file.path)) {
                 std::fs::remove_file(&path).map_err(|source| FileError {
                     action: "delete",
@@ -452,10 +390,6 @@ impl OrgMaterial {
         }
         Ok(())
     }
-}
-
-fn is_held(key: &PrivateKey) -> bool {
-    key.to_pkcs8_der().is_err()
 }
 
 /// The two roots of a generation: read, or made in memory where there is none.

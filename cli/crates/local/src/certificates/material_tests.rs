@@ -1,6 +1,8 @@
 use std::time::Duration;
 
-use weft_crypto::{CaProfile, CertificateAuthority, Name, SubjectAltName, Suite, Validity};
+use weft_crypto::{
+    CaProfile, CertificateAuthority, Name, PrivateKey, SubjectAltName, Suite, Validity,
+};
 
 use super::*;
 

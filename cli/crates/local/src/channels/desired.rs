@@ -8,6 +8,7 @@ use weft_model::channel_config::{DesiredChannel, DesiredMember, DesiredOrderer};
 use weft_model::{Channel, NodeKind, pki};
 use weft_protos::msp::FabricMspConfig;
 
+use crate::certificates::material::next_keys::to_pin;
 use crate::certificates::material::{OrgMaterial, pinned_certificate};
 use crate::directory::layout::ORDERING;
 use crate::error::LocalError;
@@ -25,8 +26,8 @@ pub(crate) fn desired_channel(
         orderers.push(DesiredOrderer {
             stake: *stake,
             endpoint: node.endpoint(),
-            tls_cert: pinned(local, &node.tls_cert())?,
-            identity: pinned(local, &node.sign_cert())?,
+            tls_cert: pinned(local, &to_pin(node, node.tls_cert()))?,
+            identity: pinned(local, &to_pin(node, node.sign_cert()))?,
         });
     }
     let mut members = BTreeMap::new();

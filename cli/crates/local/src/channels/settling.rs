@@ -26,7 +26,7 @@ use crate::wait::Patience;
 
 /// How long a channel may take for one step towards what it should be, such as the election of a
 /// leader or the next block of a node that catches up.
-const PATIENCE: Duration = Duration::from_secs(60);
+pub(super) const PATIENCE: Duration = Duration::from_secs(60);
 /// The same on a channel with other owners. Their supervisors need a few turns to sign.
 const SHARED_PATIENCE: Duration = Duration::from_secs(15);
 /// The pause between two steps there, each of which asks the nodes of all owners.

@@ -1,6 +1,6 @@
 //! The CA servers of a local network: started, and asked what they have revoked.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use weft_converge::revoked;
@@ -8,6 +8,7 @@ use weft_crypto::Crl;
 use weft_model::NodeKind;
 use weft_model::node_settings::{reserved_names, served_ca, whole_file};
 use weft_model::pki::MAX_REVOKED;
+use weft_model::pki::rollover::Rollover;
 use weft_model::text::report;
 use weft_rpc::clock::now;
 use weft_settings::{CaSettings, key_tables};
@@ -17,6 +18,7 @@ use crate::certificates::material::OrgMaterial;
 use crate::certificates::material::roots::{CERTIFICATE, KEY};
 use crate::directory::layout::ORDERING;
 use crate::error::{LocalError, Unready};
+use crate::files::{self, FileError};
 use crate::network::connection::CaEntry;
 use crate::network::{LocalNetwork, programs};
 use crate::nodes::{HOST, listen, node_program};
@@ -62,6 +64,7 @@ pub(crate) fn wanted_server(
     let mut ca = served_ca(&material.name, nodes, &spec, &material.certificates);
     ([ca.cert, ca.tls_cert], [ca.key, ca.tls_key]) = (files(CERTIFICATE), files(KEY));
     ca.bootstrap.secret_file = folder.join("password");
+    ca.bootstrap.generation = Rollover::secrets_generation(material.rollover.as_ref());
     let entry = CaEntry {
         msp_id: material.msp_id.to_string(),
         url: format!("https://{HOST}:{port}"),
@@ -104,6 +107,7 @@ pub(crate) async fn start_ca_servers(
     for (organization, mut material) in local.organizations.clone() {
         let Some(server) = wanted_server(local, &material)? else { continue };
         let name = name_of(&organization);
+        forget_leaked_password(&material, &server.entry.password)?;
         programs::configure(&local.state, &name, &server.settings_file, &server.settings).await?;
         local.ensure_process(&name, server.program).await?;
         entries.push(server.entry);
@@ -115,6 +119,21 @@ pub(crate) async fn start_ca_servers(
         }
     }
     Ok((entries, ended))
+}
+
+/// A registry that begins a new generation generates its password if the file is missing.
+fn forget_leaked_password(material: &OrgMaterial, password: &Path) -> Result<(), FileError> {
+    let generation = Rollover::secrets_generation(material.rollover.as_ref());
+    let mark = password.with_extension("generation");
+    let marked = files::read_text(&mark)?.and_then(|text| text.trim().parse().ok());
+    if marked.unwrap_or(0) >= generation {
+        return Ok(());
+    }
+    if password.exists() {
+        let failed = |source| FileError { action: "delete", path: password.to_owned(), source };
+        std::fs::remove_file(password).map_err(failed)?;
+    }
+    files::write(&mark, generation.to_string().as_bytes())
 }
 
 /// The common names of the certificates that an organization gets without its server.

@@ -86,7 +86,8 @@ fn begin_rollover(
     subject: Option<&str>,
 ) -> Result<Rollover, String> {
     let identity_subject = subject.map(str::to_owned);
-    let rollover = Some(RolloverSpec { generation, overlap: "0s".into(), identity_subject });
+    let rollover =
+        Some(RolloverSpec { generation, overlap: "0s".into(), new_keys: false, identity_subject });
     let spec = CaSpec { rollover, ..CaSpec::default() };
     let leaves = crate::network::survey::leaves(&local.nodes, "org1");
     let material = local.material("org1").unwrap();

@@ -4,16 +4,19 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use weft_converge::rollover::{Goal, channels_of};
+use weft_model::NodeKind;
 use weft_model::pki::CaChain;
 use weft_model::pki::rollover::{Phase, Rollover};
 use weft_model::text::escaped;
+use weft_msp::folder::FolderParts;
 use weft_rpc::clock::now;
 
 use crate::certificates::material::OrgMaterial;
+use crate::directory::layout::ORDERING;
 use crate::error::{LocalError, Unready};
 use crate::network::LocalNetwork;
 use crate::network::survey::leaves;
-use crate::nodes::node_ref;
+use crate::nodes::{Node, node_ref};
 use crate::progress::Step;
 use crate::wait::Patience;
 
@@ -60,6 +63,27 @@ pub(crate) async fn roll_over(local: &mut LocalNetwork) -> Result<bool, LocalErr
     Ok(went_on)
 }
 
+/// The first orderer that still has to replace its keys after a leak.
+pub(crate) fn awaiting_keys(local: &LocalNetwork) -> Result<Option<&Node>, LocalError> {
+    let material = local.material(ORDERING)?;
+    let is_due = |last: &Rollover| last.has_new_keys() && last.phase == Phase::Reissuing;
+    if material.rollover.as_ref().is_some_and(is_due) {
+        for node in local.nodes_of(NodeKind::Orderer) {
+            if material.awaits_new_keys(node)? {
+                return Ok(Some(node));
+            }
+        }
+    }
+    Ok(None)
+}
+
+/// What an organization with these public `parts` has in the present phase.
+pub(crate) fn goal<'a>(material: &'a OrgMaterial, parts: &'a FolderParts) -> Goal<'a> {
+    let phase = material.rollover.as_ref().map_or(Phase::Done, |last| last.phase);
+    let issuing = material.issuing.each_ref().map(CaChain::certificate);
+    Goal { phase, msp_id: &material.msp_id, msp: parts, issuing }
+}
+
 async fn finish_phase(
     local: &LocalNetwork,
     material: &OrgMaterial,
@@ -67,8 +91,16 @@ async fn finish_phase(
 ) -> Result<Option<Rollover>, LocalError> {
     let (subject, phase) = (format!("CAs of {}", material.name), last.phase);
     let step = Step::begin(local.progress.as_ref(), subject.clone());
-    let issuing = material.issuing.each_ref().map(CaChain::certificate);
-    let goal = Goal { phase, msp_id: &material.msp_id, msp: &material.public_parts(), issuing };
+    if let Some(node) = awaiting_keys(local)?.filter(|_| material.name == ORDERING) {
+        let what = format!("{phase}: {} still has its old keys", node.name);
+        if !local.takes_turns && !local.network.ordering.shared {
+            return Err(LocalError::Unready(vec![Unready::new(&subject, what)]));
+        }
+        step.end(format!("{what}; the supervisor continues"));
+        return Ok(None);
+    }
+    let parts = material.public_parts();
+    let goal = Goal { phase, ..goal(material, &parts) };
     let (access, nodes) = (local.ledger_access(), Vec::from_iter(local.nodes.iter().map(node_ref)));
     let mut patience = Patience::new(PATIENCE + 2 * local.network.ordering.consensus.delay());
     let mut awaited = BTreeSet::new();

@@ -8,9 +8,10 @@ use weft_model::NodeKind;
 use weft_model::text::{escaped, report};
 use weft_plan::Waiting;
 
+use crate::channels::orderer_keys::can_continue;
 use crate::network::LocalNetwork;
 use crate::node_control::restarts::Restarts;
-use crate::node_control::rollover::{has_due_phase, roll_over};
+use crate::node_control::rollover::{awaiting_keys, has_due_phase, roll_over};
 use crate::nodes::Node;
 use crate::progress::Progress;
 
@@ -19,7 +20,7 @@ use crate::progress::Progress;
 pub(crate) struct Deferred {
     /// The surplus orderers that no channel has as consenters any more.
     pub(crate) retired: Vec<String>,
-    /// Whether an orderer that has to restart can be spared.
+    /// Whether an orderer that has to restart can be spared, or one can get its new keys.
     pub(crate) may_restart: bool,
     pub(crate) notes: Vec<Waiting>,
 }
@@ -53,6 +54,7 @@ pub(crate) async fn check_deferred(local: &mut LocalNetwork) -> Deferred {
             deferred.may_restart = true;
         }
     }
+    deferred.may_restart |= can_continue(local).await;
     local.progress = progress;
     deferred.notes = collected.take();
     deferred
@@ -63,6 +65,7 @@ pub(crate) async fn check_deferred(local: &mut LocalNetwork) -> Deferred {
 pub(crate) fn has_deferred_work(local: &LocalNetwork) -> bool {
     let mut orderers = local.nodes_of(NodeKind::Orderer);
     has_due_phase(local)
+        || awaiting_keys(local).is_ok_and(|node| node.is_some())
         || local.leaving.iter().any(|node| local.is_running(&node.name))
         || orderers.any(|node| Restarts::new(local).needs_restart(node))
 }

@@ -87,7 +87,7 @@ pub struct Ca {
     pub policy: IssuingPolicy,
 }
 
-/// What a new registry begins with. Later changes have no effect.
+/// What a new registry begins with. Later changes have no effect, except with a higher `generation`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Bootstrap {
@@ -97,6 +97,9 @@ pub struct Bootstrap {
     pub secret_file: PathBuf,
     /// Affiliations, such as `org1.department1`. Default none.
     pub affiliations: Vec<String>,
+    /// Raise it after a leak, with a new secret in `secretFile`. The registry then keeps its identities,
+    /// accepts none of their secrets and certificates, and gets its first registrar again. Default 0.
+    pub generation: u32,
 }
 
 impl Default for Bootstrap {
@@ -105,6 +108,7 @@ impl Default for Bootstrap {
             registrar: "admin".to_owned(),
             secret_file: PathBuf::new(),
             affiliations: Vec::new(),
+            generation: 0,
         }
     }
 }

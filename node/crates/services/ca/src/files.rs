@@ -35,7 +35,7 @@ pub fn open(
     let store = store(folder).map_err(Refusal::from)?;
     let authority =
         Authority::new(&settings.name, issuer, tls_issuer, settings.policy.clone(), store);
-    if authority.is_new()? {
+    if authority.needs_bootstrap(&settings.bootstrap)? {
         let (first, path) = (&settings.bootstrap, &settings.bootstrap.secret_file);
         if !path.exists() {
             write(path, &generate_secret()?)?;

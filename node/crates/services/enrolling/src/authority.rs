@@ -13,7 +13,7 @@ use crate::identity::{Identity, Standing};
 use crate::registry::Registry;
 use crate::request::check_name;
 use crate::rights;
-use crate::secret::{Cost, SecretHash};
+use crate::secret::{Cost, SecretHash, generate_secret};
 
 /// A certificate that issues, with its key.
 #[derive(Clone, Debug)]
@@ -87,15 +87,18 @@ impl Authority {
         Ok(twins)
     }
 
-    /// Whether the registry still needs its [`bootstrap`](Self::bootstrap).
+    /// Whether the registry is new or of an earlier generation, and so needs a
+    /// [`bootstrap`](Self::bootstrap).
     ///
     /// # Errors
     /// [`Refusal::Store`], also for a registry of a later version.
-    pub fn is_new(&self) -> Result<bool, Refusal> {
-        Ok(self.registry.begin().is_new()?)
+    pub fn needs_bootstrap(&self, first: &Bootstrap) -> Result<bool, Refusal> {
+        let registry = self.registry.begin();
+        Ok(registry.is_new()? || registry.generation()? < first.generation.into())
     }
 
-    /// Registers the first registrar and the first affiliations.
+    /// Registers the first registrar and the first affiliations. No earlier secret or certificate
+    /// authenticates afterwards: whoever had a registrar's may have registered any identity.
     ///
     /// # Errors
     /// [`Refusal::Malformed`] for an unusable name or an empty secret; [`Refusal::Store`].
@@ -114,7 +117,12 @@ impl Authority {
             standing: Standing::default(),
         };
         let mut registry = self.registry.begin();
-        registry.mark_format();
+        registry.mark_bootstrap(first.generation.into());
+        registry.disown_certificates()?;
+        for identity in registry.identities(&Affiliation::default())? {
+            let secret = SecretHash::new(&generate_secret()?, Cost::GENERATED)?;
+            registry.put_identity(&Identity { secret, ..identity }, "locked");
+        }
         registry.put_identity(&registrar, "registered");
         for name in &first.affiliations {
             registry.put_affiliation(&Affiliation::parse(name)?);

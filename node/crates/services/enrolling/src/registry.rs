@@ -22,6 +22,8 @@ const FORMAT: Record<u64> = Record::new(META, "format");
 const VERSION: u64 = 1;
 /// The version of Weft that wrote [`FORMAT`], as text. Registries of version 1 have none.
 const WRITTEN_BY: Record<Bytes> = Record::new(META, "written_by");
+/// The generation of the last bootstrap; 0 when absent.
+const GENERATION: Record<u64> = Record::new(META, "generation");
 /// By enrollment id.
 const IDENTITIES: Table<Identity> = Column::new("identities");
 /// By name.
@@ -126,8 +128,13 @@ impl Transaction<'_> {
         Ok(false)
     }
 
-    pub(crate) fn mark_format(&mut self) {
+    pub(crate) fn generation(&self) -> Result<u64, KvError> {
+        Ok(GENERATION.get(&**self.store)?.unwrap_or(0))
+    }
+
+    pub(crate) fn mark_bootstrap(&mut self, generation: u64) {
         self.batch.put_record(FORMAT, VERSION);
+        self.batch.put_record(GENERATION, generation);
     }
 
     pub(crate) fn find_identity(&self, id: &str) -> Result<Option<Identity>, KvError> {
@@ -187,6 +194,14 @@ impl Transaction<'_> {
     pub(crate) fn certificate(&self, serial: &str) -> Result<Option<Issued>, KvError> {
         let Some(owner) = self.get(OWNERS, serial)? else { return Ok(None) };
         self.get(CERTIFICATES, &format!("{owner}\0{serial}"))
+    }
+
+    /// Keeps all certificates in their owners' lists, but finds none by its number any more.
+    pub(crate) fn disown_certificates(&mut self) -> Result<(), KvError> {
+        for issued in self.certificates(None)? {
+            self.batch.delete(OWNERS, &*issued.serial);
+        }
+        Ok(())
     }
 
     /// Those of one owner, or all.

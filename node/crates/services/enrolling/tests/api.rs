@@ -558,3 +558,25 @@ fn strangers_are_accountable_only_until_the_lock_out() {
         [(); 3].map(|()| ca.enroll("admin", "guess", json!({})).is_err() && is_accountable());
     assert_eq!(guesses, [true, true, false]);
 }
+
+#[test]
+fn after_a_leak_no_earlier_secret_or_certificate_authenticates() {
+    let (ca, admin) = start(|_| {});
+    ca.call(&admin, "POST /register", json!({"id": "ada", "secret": "adapw"})).unwrap();
+    let ada = ca.enroll("ada", "adapw", json!({})).unwrap();
+    let [authority] = &ca.cas;
+    let next = Bootstrap { generation: 1, ..Bootstrap::default() };
+    assert!(!authority.needs_bootstrap(&Bootstrap::default()).unwrap());
+    assert!(authority.needs_bootstrap(&next).unwrap());
+    authority.bootstrap(&next, "newpw").unwrap();
+    assert!(!authority.needs_bootstrap(&next).unwrap());
+    assert!(!authority.needs_bootstrap(&Bootstrap::default()).unwrap(), "a revert");
+
+    for (id, secret, user) in [("admin", "adminpw", &admin), ("ada", "adapw", &ada)] {
+        assert_eq!(ca.enroll(id, secret, json!({})).map(drop), Err(UNAUTHENTICATED));
+        assert_eq!(ca.reenroll(user, json!({})).map(drop), Err(UNAUTHENTICATED));
+    }
+    let admin = ca.enroll("admin", "newpw", json!({})).unwrap();
+    ca.call(&admin, "PUT /identities/ada", json!({"secret": "again"})).unwrap();
+    ca.enroll("ada", "again", json!({})).unwrap();
+}

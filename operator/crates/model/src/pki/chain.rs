@@ -131,6 +131,14 @@ pub enum CaFault {
         /// The upper one.
         subject: String,
     },
+    /// The next TLS CA after a leak has a root that is above the present one too.
+    #[error(
+        "the leaked TLS certificates would still verify under the root {subject:?}: replace the new TLS CA by one with another root"
+    )]
+    SameRoot {
+        /// That root.
+        subject: String,
+    },
     /// The next identity CA of a roll-over has another subject than the one that is due.
     #[error(
         "its subject is {found:?} and not {wanted:?}, and a client id (getID) includes that subject, so contracts would no longer know the owners of their assets: use a CA with the right subject, or set ca.rollover.identitySubject to {found:?}"

@@ -7,13 +7,15 @@
 //! | Retiring | new | new | every channel and node has that MSP |
 //!
 //! The [`Rollover`] is recorded before anything follows from it, and everything else is derived from
-//! it: it may be interrupted anywhere. Nodes and users keep their keys.
+//! it: it may be interrupted anywhere. Nodes and users keep their keys, unless it follows a leak: then
+//! every certificate of the new CAs is for [a new key](Rollover::has_leaked).
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use weft_api::{CaSpec, RolloverSpec};
 use weft_base::format::{Format, JsonError};
+use weft_crypto::Certificate;
 use weft_msp::folder::{FolderParts, NodeOus};
 use weft_types::Timestamp;
 
@@ -65,6 +67,9 @@ pub struct Rollover {
     pub old: [CaRef; 2],
     /// The CAs that come.
     pub new: [CaRef; 2],
+    /// The generation of the last roll-over with new keys, which may be this one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub new_keys_at: Option<u32>,
 }
 
 impl Rollover {
@@ -93,7 +98,48 @@ impl Rollover {
 
     /// One that begins now.
     pub fn begin(generation: u32, old: [CaRef; 2], new: [CaRef; 2], now: Timestamp) -> Rollover {
-        Rollover { generation, phase: Phase::Trusting, since: now.seconds(), old, new }
+        let since = now.seconds();
+        Rollover { generation, phase: Phase::Trusting, since, old, new, new_keys_at: None }
+    }
+
+    /// The same as the successor of `last`, with new keys if the spec asks for them.
+    #[must_use]
+    pub fn after(self, last: Option<&Rollover>, spec: &CaSpec) -> Rollover {
+        let is_asked = spec.rollover.as_ref().is_some_and(|rollover| rollover.new_keys);
+        let earlier = last.and_then(|last| last.new_keys_at);
+        Rollover { new_keys_at: is_asked.then_some(self.generation).or(earlier), ..self }
+    }
+
+    /// Whether nodes and users get new keys in it.
+    pub fn has_new_keys(&self) -> bool {
+        self.new_keys_at == Some(self.generation)
+    }
+
+    /// The generation of the secrets that are no keys of the MSP, such as a CA server's. They are
+    /// replaced whenever it rises, which is when the new CAs begin to issue.
+    pub fn secrets_generation(last: Option<&Rollover>) -> u32 {
+        let is_due = |last: &&Rollover| !last.has_new_keys() || last.phase != Phase::Trusting;
+        last.filter(is_due).and_then(|last| last.new_keys_at).unwrap_or(0)
+    }
+
+    /// Whether a key may be from before a leak, so that the CA `issuing` must not certify it. `found` is
+    /// the key's certificate, and `beside` the other CA of that use during a roll-over.
+    ///
+    /// This also holds after the roll-over, for a holder that was absent or comes back from a backup.
+    pub fn has_leaked(
+        &self,
+        found: Option<&Certificate>,
+        issuing: &Certificate,
+        beside: Option<&Certificate>,
+    ) -> bool {
+        let is_from = |ca: &Certificate| found.is_some_and(|one| one.verify_signed_by(ca).is_ok());
+        if self.new_keys_at.is_none() || is_from(issuing) {
+            return false;
+        }
+        match self.phase {
+            Phase::Reissuing | Phase::Retiring if self.has_new_keys() => true,
+            _ => found.is_some() && !beside.is_some_and(is_from),
+        }
     }
 
     /// The CAs that issue.
@@ -160,6 +206,19 @@ pub fn check_overlap(old: &CaChain, new: &CaChain) -> Result<(), CaFault> {
     Ok(())
 }
 
+/// Whether the keys of the TLS CA `old` stop working when it leaves the MSP. TLS accepts any chain to a
+/// root that it trusts, so after a leak the new CA needs another root.
+///
+/// # Errors
+/// [`CaFault::SameRoot`], if the spec asks for new keys.
+pub fn check_tls_root(old: &CaChain, new: &CaChain, spec: &CaSpec) -> Result<(), CaFault> {
+    let has_new_keys = spec.rollover.as_ref().is_some_and(|rollover| rollover.new_keys);
+    match has_new_keys && old.iter().any(|ca| ca.public_key() == new.root().public_key()) {
+        true => Err(CaFault::SameRoot { subject: new.root().subject_text().to_owned() }),
+        false => Ok(()),
+    }
+}
+
 /// The MSP with the CAs of both, the same whichever of them issue. A role can be tied to one CA alone,
 /// so it is tied to none.
 pub fn overlapping(mut one: FolderParts, other: FolderParts) -> FolderParts {
@@ -189,6 +248,7 @@ mod tests {
             rollover: Some(RolloverSpec {
                 generation,
                 overlap: "10s".into(),
+                new_keys: false,
                 identity_subject: None,
             }),
             ..CaSpec::default()
@@ -225,6 +285,43 @@ mod tests {
             [1, 2, 3].map(|wanted| Rollover::due(Some(&record), &spec(wanted))),
             [None, None, Some(3)]
         );
+    }
+
+    #[test]
+    fn no_key_from_before_a_leak_is_certified_again() {
+        let pair = || [(); 2].map(|()| CaRef { place: "ca".into(), fingerprint: "00".into() });
+        let mut leak = spec(1);
+        leak.rollover.iter_mut().for_each(|rollover| rollover.new_keys = true);
+        let first = Rollover::begin(1, pair(), pair(), NOW).after(None, &leak);
+        let second = Rollover::begin(2, pair(), pair(), NOW).after(Some(&first), &spec(2));
+        let ordinary = Rollover::begin(1, pair(), pair(), NOW).after(None, &spec(1));
+        // A root stands for a certificate of its own.
+        let cas = ["0", "1", "2"].map(|name| authority(name).certificate().clone());
+        // For the keys with a certificate of each generation, and for one without any.
+        let leaked = |record: &Rollover, phase, issuing: usize, beside: Option<usize>| {
+            let record = Rollover { phase, ..record.clone() };
+            let found = [Some(&cas[0]), Some(&cas[1]), None];
+            let beside = beside.map(|at| &cas[at]);
+            let leaked = found.map(|found| record.has_leaked(found, &cas[issuing], beside));
+            (leaked, Rollover::secrets_generation(Some(&record)))
+        };
+        assert_eq!(leaked(&ordinary, Phase::Reissuing, 1, Some(0)), ([false; 3], 0));
+        assert_eq!(leaked(&first, Phase::Trusting, 0, Some(1)), ([false; 3], 0));
+        assert_eq!(leaked(&first, Phase::Reissuing, 1, Some(0)), ([true, false, true], 1));
+        assert_eq!(leaked(&first, Phase::Done, 1, None), ([true, false, false], 1));
+        assert_eq!(leaked(&second, Phase::Reissuing, 2, Some(1)), ([true, false, false], 1));
+
+        let root = authority("root");
+        let below = |name| {
+            let validity = Validity { not_before: NOW, not_after: root.certificate().not_after() };
+            let profile = CaProfile { name: Name::common(name), validity, max_path_len: None };
+            let ca = root.new_intermediate(key(), &profile).unwrap();
+            let chain = [ca.certificate().pem(), root.certificate().pem()];
+            CaChain::with_key(&chain[0], &chain[1], ca.key().clone(), NOW).unwrap()
+        };
+        check_tls_root(&below("old"), &below("new"), &spec(1)).unwrap();
+        check_tls_root(&below("old"), &authority("new").into(), &leak).unwrap();
+        check_tls_root(&below("old"), &below("new"), &leak).unwrap_err();
     }
 
     #[test]

@@ -7,6 +7,9 @@ use weft_types::MspId;
 /// Why an identity cannot be issued or kept.
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
+    /// The orderers' present certificates cannot be checked.
+    #[error("failed to plan the change of an orderer's keys")]
+    Turn(#[source] weft_model::pki::external::ExternalMspError),
     /// The CAs do not make up an MSP.
     #[error("failed to make the MSP {msp_id} of its CAs")]
     Msp {

@@ -17,6 +17,8 @@ pub enum Hold {
     Nothing,
     /// That of the TLS certificate: channels pin those of orderers, which change one at a time.
     Tls,
+    /// That of the signing certificate too, for an orderer that waits for new keys.
+    Both,
 }
 
 impl CaPair {
@@ -37,8 +39,8 @@ impl CaPair {
         let empty = SecretData::new();
         let current = current.unwrap_or(&empty);
         let [identity, tls] = leaves;
-        let identity = self.half(identity, current, false, now)?;
-        let tls = self.half(tls, current, hold == Hold::Tls, now)?;
+        let identity = self.half(identity, current, hold == Hold::Both, now)?;
+        let tls = self.half(tls, current, hold != Hold::Nothing, now)?;
         let encryption = pki::encryption_leaf(leaves, self.certificates());
         let encryption =
             encryption.map(|leaf| self.half(&leaf, current, false, now)).transpose()?;
@@ -93,9 +95,12 @@ impl CaPair {
         let key = read_key(leaf, key_name, current)?;
         let found = pki::usable(read_certificate(current, usage), key.as_ref());
         let lists = &self.parts().revocation_lists;
+        let has_leaked = key.is_some() && self.has_leaked(leaf.root(), found.as_ref());
+        let key = key.filter(|_| !has_leaked);
         let (reason, key) = match &found {
             Some(one) if pki::is_key_revoked(lists, one) => (Some(Reason::Revoked), None),
             Some(one) if pki::is_revoked(lists, one) => (Some(Reason::Revoked), key),
+            _ if has_leaked => (Some(Reason::Leaked), None),
             _ => (pki::due(leaf, found.as_ref(), issuer, now, self.certificates()), key),
         };
         let stored = current.get(key_name).map(|pem| pem.0.clone()).unwrap_or_default();
@@ -178,7 +183,7 @@ impl CaPair {
     }
 
     /// The certificates between a TLS certificate and its root, PEM.
-    fn sent(&self, usage: LeafUsage) -> String {
+    pub(super) fn sent(&self, usage: LeafUsage) -> String {
         let sent = self.tls().chain().below_root().filter(|_| usage == LeafUsage::Tls);
         sent.map(Certificate::pem).collect()
     }

@@ -20,6 +20,7 @@ pub mod ca;
 mod error;
 pub mod external;
 pub mod issue;
+mod leak;
 mod pair;
 mod record;
 mod stored;

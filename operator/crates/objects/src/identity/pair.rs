@@ -1,7 +1,8 @@
 //! The two CAs of a group together, and the MSP that they make up.
 
-use weft_crypto::Crl;
+use weft_crypto::{Certificate, Crl};
 use weft_model::Certificates;
+use weft_model::pki::rollover::Rollover;
 use weft_model::pki::{self, CaChain, Cause, RootUse, rollover};
 use weft_msp::folder::{FolderParts, NodeOus};
 use weft_protos::msp::FabricMspConfig;
@@ -19,6 +20,8 @@ pub struct CaPair {
     certificates: Certificates,
     /// The other two during a roll-over.
     beside: Vec<Ca>,
+    /// The last roll-over.
+    rollover: Option<Rollover>,
     parts: FolderParts,
     definition: FabricMspConfig,
 }
@@ -41,7 +44,27 @@ impl CaPair {
         };
         let parts = parts(&identity, &tls);
         let definition = definition_of(&msp_id, &parts)?;
-        Ok(CaPair { msp_id, identity, tls, certificates, beside: Vec::new(), parts, definition })
+        let (beside, rollover) = (Vec::new(), None);
+        Ok(CaPair { msp_id, identity, tls, certificates, beside, rollover, parts, definition })
+    }
+
+    /// The same after this roll-over, or during it.
+    #[must_use]
+    pub fn after(self, rollover: Option<Rollover>) -> CaPair {
+        CaPair { rollover, ..self }
+    }
+
+    /// As [`Rollover::has_leaked`].
+    pub(super) fn has_leaked(&self, use_: RootUse, found: Option<&Certificate>) -> bool {
+        let beside = RootUse::ALL.iter().zip(&self.beside).find(|(one, _)| **one == use_);
+        let beside = beside.map(|(_, ca)| ca.certificate());
+        let issuing = self.ca(use_).certificate();
+        self.rollover.as_ref().is_some_and(|last| last.has_leaked(found, issuing, beside))
+    }
+
+    /// As [`Rollover::secrets_generation`].
+    pub fn secrets_generation(&self) -> u32 {
+        Rollover::secrets_generation(self.rollover.as_ref())
     }
 
     /// The same, with an MSP that trusts the other two CAs of a roll-over as well.

@@ -92,7 +92,7 @@ pub(super) fn identity(parts: &FolderParts, all: Vec<Half>, current: &SecretData
         public_parts(parts).map(|(name, value)| (name.to_owned(), ByteString(value.into())));
     let mut data: SecretData = public.collect();
     // Without its key, what was encrypted for the holder is lost.
-    for name in [key::ENCRYPTION_CERT, key::ENCRYPTION_KEY] {
+    for name in [key::ENCRYPTION_CERT, key::ENCRYPTION_KEY, key::EARLIER_ENCRYPTION_KEYS] {
         data.extend(current.get(name).map(|kept| (name.to_owned(), kept.clone())));
     }
     for half in &all {
@@ -100,7 +100,10 @@ pub(super) fn identity(parts: &FolderParts, all: Vec<Half>, current: &SecretData
         // One that waits for its turn may be of the CA before a rollover, and needs that one's chain.
         let kept = half.held.and(current.get(cert_name)).cloned();
         data.insert(cert_name.to_owned(), kept.unwrap_or_else(|| ByteString(half.chain())));
-        data.insert(key_name.to_owned(), ByteString(half.key.clone()));
+        let earlier = data.insert(key_name.to_owned(), ByteString(half.key.clone()));
+        if let Some(earlier) = earlier.filter(|earlier| earlier.0 != half.key) {
+            data.entry(key::EARLIER_ENCRYPTION_KEYS.to_owned()).or_default().0.extend(earlier.0);
+        }
     }
     let issued: Vec<Issued> = all.iter().filter_map(|half| half.issued.clone()).collect();
     Ensured {

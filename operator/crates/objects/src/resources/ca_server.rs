@@ -75,6 +75,7 @@ impl CaServer<'_> {
         ([ca.cert, ca.tls_cert], [ca.key, ca.tls_key]) =
             (files(path::SETTINGS), files(path::IDENTITY));
         ca.bootstrap.secret_file = Path::new(path::IDENTITY).join(key::PASSWORD);
+        ca.bootstrap.generation = self.cas.secrets_generation();
         let mut settings =
             CaSettings { cas: vec![ca], data_dir: path::DATA.into(), ..CaSettings::default() };
         settings.hosts.extend(service_hosts(&group.ca_server(), namespace));

@@ -69,6 +69,11 @@ fn on_ledgers(change: &FieldChange) -> Option<&'static str> {
         ) if value.as_u64() > Some(was.as_u64().unwrap_or(0)) => {
             "both CAs are replaced, and applications need the new roots and certificates"
         }
+        ("spec.ca.rollover.newKeys" | "spec.ordering.ca.rollover.newKeys", Set { value, .. })
+            if *value == true =>
+        {
+            "the next rollover replaces all keys, and the secrets of the CA server"
+        }
         ("spec.users.role", Set { value, .. }) if value == "Admin" => {
             "the user can approve chaincodes and sign changes of channels"
         }

@@ -5,6 +5,7 @@ mod ca;
 mod contract;
 mod external;
 mod issue;
+mod leak;
 mod mounted;
 mod secrecy;
 
