@@ -136,7 +136,7 @@ fn encrypt_key_files(network: &LocalNetwork, org: &str, password: &Path) -> Vec<
     let mut files = files_below(&network.layout().organization(org));
     files.retain(is_clear);
     assert!(files.len() >= 8, "{files:?}");
-    for (file, cipher) in files.iter().zip(["sm4-cbc", "sm4-gcm"].iter().cycle()) {
+    for (file, cipher) in files.iter().zip(["aes-256-cbc", "sm4-cbc", "sm4-gcm"].iter().cycle()) {
         let (key, password) = (file.to_str().unwrap(), password.to_str().unwrap());
         let options = ["--password-file", password, "--cipher", cipher, "--iterations", "1000"];
         weft(network, &[&["key", "encrypt", key], &options[..]].concat());
@@ -159,6 +159,13 @@ async fn ledgers_and_keys_are_of_no_use_without_their_secrets() {
     data.read(&gateways).await;
     network.down().await.unwrap();
     data.assert_hidden(&network);
+    let header =
+        fs::read(peer(&network, ALL).folder.join("data/channels/supply/DATA-KEY")).unwrap();
+    let cipher = match weft_e2e::suite() {
+        weft_crypto::Suite::P256Sha256 => "weft AES-256-GCM 2 all ",
+        weft_crypto::Suite::Sm2Sm3 => "weft SM4-GCM 1 all\n",
+    };
+    assert!(header.starts_with(cipher.as_bytes()));
 
     let (clear, encrypted) = (peer(&network, CLEAR), peer(&network, ALL));
     let (scope, keys) = ("WEFT_ENCRYPTION_SCOPE", "WEFT_ENCRYPTION_KEY_FILE");
