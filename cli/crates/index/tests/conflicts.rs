@@ -143,8 +143,16 @@ async fn check(seed: u64) -> [usize; 2] {
         let space = Space { chaincode: "asset".to_owned(), collection: None };
         for (block, state) in (0..).zip(states) {
             let filter = KeyFilter { block: Some(block), ..KeyFilter::default() };
-            let found = reader.keys(&space, &filter, &Paging::first(9))?.items.into_iter();
-            let found: Vec<_> = found.map(|it| (it.at, it.value.text.unwrap())).collect();
+            // In pages of one key, so that deleted keys lie between pages.
+            let (mut found, mut paging) = (Vec::new(), Paging::first(1));
+            loop {
+                let page = reader.keys(&space, &filter, &paging)?;
+                found.extend(page.items.into_iter().map(|it| (it.at, it.value.text.unwrap())));
+                paging.cursor = page.next;
+                if paging.cursor.is_none() {
+                    break;
+                }
+            }
             assert_eq!(
                 found,
                 Vec::from_iter(state.into_values()),

@@ -10,7 +10,7 @@ use super::identities::Signer;
 use super::page::Page;
 use super::page::Paging;
 use super::reader::Reader;
-use super::state::Space;
+use super::space::Space;
 use super::transactions::Transaction;
 use crate::data::{Data, Key, Position};
 use crate::error::IndexError;

@@ -12,7 +12,7 @@ use weft_types::ChannelId;
 use super::identities::Signer;
 use super::page::{Page, Paging};
 use super::reader::Reader;
-use super::state::Space;
+use super::space::Space;
 use crate::chain::Chain;
 use crate::data::{Position, Time};
 use crate::error::IndexError;

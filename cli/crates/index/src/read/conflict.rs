@@ -12,7 +12,7 @@ use weft_protos::kvrwset::{KvRead, KvrwSet, RangeQueryInfo};
 
 use super::page::Page;
 use super::reader::Reader;
-use super::state::Space;
+use super::space::Space;
 use crate::blame::{Blame, Probe, Written};
 use crate::data::{Key, Position};
 use crate::error::IndexError;

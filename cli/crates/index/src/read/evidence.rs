@@ -10,7 +10,7 @@ use weft_validation::lifecycle::state::{AccessError, ReadState};
 
 use super::identities::Identity;
 use super::reader::Reader;
-use super::state::Space;
+use super::space::Space;
 use crate::data::Position;
 use crate::error::IndexError;
 use crate::sql::Cell;

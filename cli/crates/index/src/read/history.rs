@@ -6,7 +6,7 @@ use serde::Serialize;
 use super::identities::Signer;
 use super::page::{Page, Paging};
 use super::reader::Reader;
-use super::state::{KeyFilter, Space};
+use super::space::{KeyFilter, Space};
 use crate::data::{Data, Key, Position, Time};
 use crate::error::IndexError;
 use crate::sql::{Cell, Row};
@@ -91,7 +91,8 @@ impl Reader<'_> {
         // With the condition of the index `deletions`.
         let sql = space.bind(sql.then(FROM).then("AND w.operation IN ('delete', 'purge')"));
         // The empty text keeps a database from sorting all writes of the keys instead.
-        let mut sql = filter.narrow(sql, ["AND w.key || '' >= ?", "AND w.key || '' < ?"], None);
+        let sql = sql.then("AND w.key || '' >= ?").bind(filter.first(None));
+        let mut sql = filter.narrow(sql, "AND w.key || '' < ?");
         sql = sql.when("AND w.time >= ?", period.from).when("AND w.time < ?", period.until);
         if let Some([block, position, number]) = paging.numbers()? {
             sql = sql.then("AND (w.block, w.position, w.number) < (?, ?, ?)");

@@ -2,7 +2,7 @@
 
 use super::page::{Page, Paging, text_cursor};
 use super::reader::Reader;
-use super::state::KeyFilter;
+use super::space::KeyFilter;
 use crate::data::Key;
 use crate::error::IndexError;
 use crate::text;

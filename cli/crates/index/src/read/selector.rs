@@ -14,7 +14,8 @@ use weft_query::{Dialect, Limits, Query, QueryError, Search, Source, SourceError
 
 use super::page::{Page, Paging, text_cursor};
 use super::reader::{Reader, Shown};
-use super::state::{Entry, KeyFilter, Space};
+use super::space::{KeyFilter, Space};
+use super::state::Entry;
 use crate::data::{Data, Key, Position, Time};
 use crate::error::IndexError;
 use crate::sql::{RESULT_BYTES, Row};
@@ -56,9 +57,8 @@ impl Reader<'_> {
         let mut after = paging.text()?;
         let mut page_bytes = 0;
         for _ in 0..EXAMINED_KEYS / FETCHED_KEYS {
-            let sql =
-                self.select_keys(space, filter, after.take()).then("LIMIT ?").bind(FETCHED_KEYS);
-            let mut found = self.connection.query(sql)?;
+            let sql = self.select_keys(space, filter, after.take(), FETCHED_KEYS);
+            let mut found = self.connection.query(sql.then("LIMIT ?").bind(FETCHED_KEYS))?;
             let is_last = !found.is_cut && found.rows.len() < FETCHED_KEYS;
             let rows: VecDeque<_> =
                 found.rows.iter_mut().map(|row| read(&self.shown, row)).collect();

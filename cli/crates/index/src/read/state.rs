@@ -4,38 +4,24 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::page::{Page, Paging, text_cursor};
+use super::past::PastState;
 use super::reader::{Reader, Shown};
+use super::space::{FIRST_SIMPLE_KEY, KeyFilter, Space};
 use crate::data::{Data, Key, Position, Time};
 use crate::error::IndexError;
 use crate::sql::{Cell, Row, Sql};
 use crate::text;
 
-const SELECT: &str = "SELECT key, chaincode, collection, key, full_key, block, position, time,
-    value_json, value_text, value_bytes FROM";
-/// The last change of each key up to a block, where that left a value.
-const LAST_PUTS: &str = "AND w.block <= ? AND w.valid AND w.operation = 'put' AND NOT EXISTS (
-    SELECT 1 FROM writes l WHERE l.channel = w.channel AND l.chaincode = w.chaincode
-    AND l.collection = w.collection AND l.key = w.key AND l.block >= w.block AND l.block <= ?
-    AND (l.block, l.position, l.number) > (w.block, w.position, w.number)
-    AND l.valid AND l.operation <> 'policy')";
+/// The columns that [`Entry::read`] reads, of a row `w` of `state` or `writes`.
+const SELECT: &str = "SELECT w.key, w.chaincode, w.collection, w.key, w.full_key, w.block,
+    w.position, w.time, w.value_json, w.value_text, w.value_bytes FROM";
 
 /// The most types of composite keys that are listed.
 const MAX_KEY_TYPES: usize = 50;
 /// The most keys without a type that are passed over in search of types.
 const MAX_UNTYPED_KEYS: usize = 200;
-/// The stored form of U+0000, and the least stored key that does not start with it.
+/// The stored form of U+0000.
 const SEPARATOR: &str = "\u{1}\u{1}";
-const FIRST_SIMPLE_KEY: &str = "\u{1}\u{2}";
-
-/// The public state of a contract, or one of its collections.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-pub struct Space {
-    /// The contract.
-    pub chaincode: String,
-    /// The collection; absent for the public state.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub collection: Option<String>,
-}
 
 /// A space with the kinds of keys in it.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
@@ -57,17 +43,6 @@ pub struct Namespace {
     pub absent_values: Option<u64>,
 }
 
-/// Which keys of a space are wanted.
-#[derive(Clone, Debug, Default)]
-pub struct KeyFilter {
-    /// What they start with.
-    pub prefix: String,
-    /// Whether composite keys are left out.
-    pub only_simple: bool,
-    /// The block after which the keys are wanted as they were; the newest when absent.
-    pub block: Option<u64>,
-}
-
 /// A key with its current value.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Entry {
@@ -81,51 +56,6 @@ pub struct Entry {
     pub time: Time,
     /// The value.
     pub value: Data,
-}
-
-impl Space {
-    /// The space of a key.
-    pub fn of(key: &Key) -> Self {
-        Self { chaincode: key.chaincode.clone(), collection: key.collection.clone() }
-    }
-
-    fn collection(&self) -> &str {
-        self.collection.as_deref().unwrap_or_default()
-    }
-
-    /// Binds the next two parameters.
-    pub(super) fn bind(&self, sql: Sql) -> Sql {
-        sql.bind(Cell::name(&self.chaincode)).bind(Cell::name(self.collection()))
-    }
-
-    pub(super) fn is_shown(&self, shown: &Shown) -> bool {
-        shown.has(&self.chaincode, self.collection())
-    }
-}
-
-impl KeyFilter {
-    /// Appends the conditions on `w.key` for its keys, and for those after the stored key `after`.
-    pub(super) fn narrow(
-        &self,
-        sql: Sql,
-        [from, below]: [&'static str; 2],
-        after: Option<String>,
-    ) -> Sql {
-        let prefix = text::prefix(&self.prefix);
-        let least = self.only_simple.then(|| FIRST_SIMPLE_KEY.to_owned());
-        // One lower bound: of two, a database may seek to the lesser. No stored text has U+0000.
-        let first =
-            least.max(after.map(|key| key + "\u{1}")).unwrap_or_default().max(prefix.clone());
-        let sql = sql.then(from).bind(first).when(below, text::after_prefix(&prefix));
-        let whole = text::escape(&self.prefix);
-        if whole == prefix {
-            return sql;
-        }
-        // Only the beginning of a long key is in its stored form.
-        let end = text::after_prefix(&whole);
-        let sql = sql.then("AND coalesce(w.full_key, w.key) >= ?").bind(whole);
-        sql.when("AND coalesce(w.full_key, w.key) < ?", end)
-    }
 }
 
 impl Entry {
@@ -228,29 +158,37 @@ impl Reader<'_> {
         if !space.is_shown(&self.shown) {
             return Ok(Page { items: Vec::new(), next: None });
         }
-        let sql = self.select_keys(space, filter, paging.text()?);
+        let sql = self.select_keys(space, filter, paging.text()?, paging.limit + 1);
         let shown = self.shown.clone();
         self.page(sql, paging.limit, |row| Entry::read(&shown, row))
     }
 
-    /// The keys after the stored key `after`, in their order.
+    /// The keys after the stored key `after`, in their order: at least `wanted`, if there are as many.
     pub(super) fn select_keys(
         &self,
         space: &Space,
         filter: &KeyFilter,
         after: Option<String>,
+        wanted: usize,
     ) -> Sql {
-        let sql = self.select_entries(space, filter.block);
-        filter.narrow(sql, ["AND w.key >= ?", "AND w.key < ?"], after).then("ORDER BY w.key")
+        let first = filter.first(after);
+        let sql = match filter.block {
+            Some(block) => self.past(space, block).keys(Sql::new(SELECT), filter, first, wanted),
+            None => {
+                let sql = self.select_current(space).then("AND w.key >= ?").bind(first);
+                filter.narrow(sql, "AND w.key < ?")
+            }
+        };
+        sql.then("ORDER BY w.key")
     }
 
-    fn select_entries(&self, space: &Space, block: Option<u64>) -> Sql {
-        let sql = self.sql(SELECT).then(if block.is_some() { "writes" } else { "state" });
-        let sql = space.bind(sql.then("w WHERE channel = ? AND chaincode = ? AND collection = ?"));
-        match block {
-            Some(block) => sql.then(LAST_PUTS).bind(block).bind(block),
-            None => sql,
-        }
+    fn select_current(&self, space: &Space) -> Sql {
+        let sql = self.sql(SELECT);
+        space.bind(sql.then("state w WHERE channel = ? AND chaincode = ? AND collection = ?"))
+    }
+
+    fn past<'a>(&'a self, space: &'a Space, block: u64) -> PastState<'a> {
+        PastState { channel: self.channel, space, block }
     }
 
     /// The public key that has this [`Key::key_id`], if a transaction has written it.
@@ -283,8 +221,11 @@ impl Reader<'_> {
         if !space.is_shown(&self.shown) {
             return Ok(None);
         }
-        let sql = self.select_entries(space, block).then("AND w.key = ?");
-        let row = self.connection.first(sql.bind(Cell::name(key)))?;
+        let sql = match block {
+            Some(block) => self.past(space, block).key(Sql::new(SELECT), key),
+            None => self.select_current(space).then("AND w.key = ?").bind(Cell::name(key)),
+        };
+        let row = self.connection.first(sql)?;
         Ok(row.map(|mut row| Entry::read(&self.shown, &mut row).0))
     }
 }
