@@ -2,7 +2,7 @@
 
 use crate::error::IndexError;
 use crate::pool::Pool;
-use crate::read::Reader;
+use crate::read::{LastConfig, Reader};
 use crate::records::Records;
 use crate::sql::{Cell, Connection, Location, Purpose};
 use crate::write::{self, Batch, private};
@@ -16,6 +16,7 @@ pub struct Index {
     readers: Pool,
     writer: Pool,
     is_shared: bool,
+    last_config: LastConfig,
 }
 
 impl Index {
@@ -28,7 +29,7 @@ impl Index {
         let readers = Pool::new(location.clone(), Purpose::Read, READERS)?;
         let writer = Pool::new(location, Purpose::Write, 1)?;
         writer.run(schema::migrate).await?;
-        Ok(Self { readers, writer, is_shared })
+        Ok(Self { readers, writer, is_shared, last_config: LastConfig::default() })
     }
 
     /// Whether other consoles may use the same database.
@@ -46,7 +47,13 @@ impl Index {
         work: impl FnOnce(&mut Reader<'_>) -> Result<T, IndexError> + Send + 'static,
     ) -> Result<T, IndexError> {
         let channel = channel.to_owned();
-        self.readers.run(move |connection| work(&mut Reader::new(connection, &channel))).await
+        let last_config = self.last_config.clone();
+        let read = move |connection: &mut Connection| {
+            let mut reader = Reader::new(connection, &channel);
+            reader.last_config = last_config;
+            work(&mut reader)
+        };
+        self.readers.run(read).await
     }
 
     /// The channels that have a checkpoint.

@@ -4,10 +4,8 @@ use prost::Message as _;
 use schemars::JsonSchema;
 use serde::Serialize;
 use weft_config::Bundle;
-use weft_protos::common::Config;
 use weft_protos::lifecycle::ApproveChaincodeDefinitionForMyOrgArgs;
 use weft_protos::names::LIFECYCLE;
-use weft_types::ChannelId;
 
 use super::identities::Signer;
 use super::page::{Page, Paging};
@@ -154,10 +152,8 @@ impl Reader<'_> {
         );
         let Some(mut row) = self.connection.first(sql.bind(block))? else { return Ok(None) };
         let block = row.number();
-        let config = row.maybe_bytes().and_then(|bytes| Config::decode(bytes.as_slice()).ok());
-        let channel = ChannelId::new(self.channel).ok();
         let bundle =
-            channel.zip(config).and_then(|(channel, config)| Bundle::ordered(channel, config).ok());
+            row.maybe_bytes().and_then(|stored| self.last_config.bundle(self.channel, stored));
         Ok(Some((block, bundle.ok_or(IndexError::Damaged { what: "a config" })?)))
     }
 

@@ -1,5 +1,6 @@
 //! What all queries share: the channel, and the collections that may be shown.
 
+use super::last_config::LastConfig;
 use super::page::Page;
 use crate::data::{Key, Position, parts_of};
 use crate::error::IndexError;
@@ -11,6 +12,7 @@ pub struct Reader<'a> {
     pub(crate) connection: &'a mut Connection,
     pub(crate) channel: &'a str,
     pub(super) shown: Shown,
+    pub(crate) last_config: LastConfig,
 }
 
 /// The collections whose private keys and values a query returns, each as `CHAINCODE/COLLECTION`.
@@ -19,7 +21,7 @@ pub struct Shown(pub Vec<String>);
 
 impl<'a> Reader<'a> {
     pub(crate) fn new(connection: &'a mut Connection, channel: &'a str) -> Self {
-        Self { connection, channel, shown: Shown::default() }
+        Self { connection, channel, shown: Shown::default(), last_config: LastConfig::default() }
     }
 
     /// Lets the following queries return the private keys and values of these collections.

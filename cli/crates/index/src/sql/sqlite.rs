@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use rusqlite::config::DbConfig;
 use rusqlite::types::{Assign, ToSql, ValueRef};
 use rusqlite::{Connection, Result, params_from_iter};
 
@@ -37,6 +38,8 @@ impl Sqlite {
         let connection = Connection::open(path)?;
         connection.busy_timeout(BUSY_TIMEOUT)?;
         connection.set_prepared_statement_cache_capacity(CACHED_STATEMENTS);
+        // Otherwise SQLite compiles a statement again whenever a parameter of a range gets a value.
+        connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
         connection.execute_batch(match purpose {
             Purpose::Read => READER_PRAGMAS,
             Purpose::Write => WRITER_PRAGMAS,
