@@ -19,7 +19,8 @@ pub(super) fn choose(accepted: &str) -> &'static str {
 /// A text in a language. Each `{name}` in it is replaced by `value(name)`, and values are not searched
 /// for more.
 pub(super) fn translate(language: &str, text: &str, value: impl Fn(&str) -> String) -> String {
-    let translated = CHINESE.get(text).filter(|_| language == "zh").map_or(text, String::as_str);
+    let translated = if language == "zh" { CHINESE.get(text) } else { None };
+    let translated = translated.map_or(text, String::as_str);
     let mut pieces = translated.split('{');
     let mut filled = pieces.next().unwrap_or_default().to_owned();
     for (name, rest) in pieces.filter_map(|piece| piece.split_once('}')) {

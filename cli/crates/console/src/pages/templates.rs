@@ -1,4 +1,6 @@
 //! The templates, their files and their functions. Every value that a template prints is escaped.
+//!
+//! An `import` runs its template again for each page, so what is rarely shown is imported where it is used.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -30,9 +32,13 @@ macro_rules! templates {
 
 const TEMPLATES: &[(&str, &str)] = templates!(
     "audit" "block" "blocks" "certificates" "config" "contract" "contracts" "deletions" "events" "home"
-    "icons" "identities" "key" "keys" "layout" "lists" "login" "overview" "parts" "person" "problem" "proposals" "proposals-hint"
+    "identities" "key" "keys" "layout" "lists" "login" "overview" "parts" "person" "problem" "proposals" "proposals-hint"
     "search" "state" "transaction" "transactions" "webhooks"
 );
+
+static ICONS: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
+    serde_yaml::from_str(include_str!("../../web/icons.yaml")).unwrap_or_default()
+});
 
 /// One for each language.
 static ENVIRONMENTS: LazyLock<BTreeMap<&str, Environment<'static>>> =
@@ -74,6 +80,7 @@ fn environment(language: &'static str) -> Environment<'static> {
         language::translate(language, text, value)
     });
     environment.add_function("url", url);
+    environment.add_function("icon", icon);
     environment.add_filter("exact", exact);
     environment.add_filter("number", number);
     environment.add_filter("size", size);
@@ -116,6 +123,13 @@ fn url(
     changes.assert_all_used()?;
     let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(parameters).finish();
     Ok(if query.is_empty() { path.to_owned() } else { format!("{path}?{query}") })
+}
+
+fn icon(name: &str) -> Value {
+    let path = ICONS.get(name).map_or("", String::as_str);
+    Value::from_safe_string(format!(
+        r#"<svg class="icon" viewBox="0 0 24 24" aria-hidden="true"><path d="{path}"/></svg>"#
+    ))
 }
 
 /// The value of a field, in double quotes or in a `textarea`. It gets no signs for hidden characters,
@@ -335,6 +349,11 @@ mod tests {
     fn hashes_in_an_error_are_cut() {
         let error = format!("failed at café: shop_1:{}: 404", "0f".repeat(32));
         assert_eq!(cut_hashes(&error), "failed at café: shop_1:0f0f0f0f…: 404");
+    }
+
+    #[test]
+    fn an_icon_has_its_path() {
+        assert!(icon("open").to_string().contains(r#"<path d="M7 10l5 5 5-5"/>"#));
     }
 
     #[test]
