@@ -96,8 +96,12 @@ impl Kv for EncryptedKv {
         self.present.below.reclaim(column, end);
     }
 
-    fn erase(&self, columns: &[Column]) -> Result<bool, KvError> {
-        self.present.below.erase(columns)
+    fn sequence(&self) -> u64 {
+        self.present.below.sequence()
+    }
+
+    fn erase(&self, columns: &[Column], sequence: u64) -> Result<bool, KvError> {
+        self.present.below.erase(columns, sequence)
     }
 }
 

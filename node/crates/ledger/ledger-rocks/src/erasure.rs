@@ -29,9 +29,12 @@ const MAX_FILLERS: usize = 4096;
 type Files = BTreeSet<String>;
 
 /// As [`weft_ledger::kv::Kv::erase`], for a peer's store.
-pub(crate) fn erase(database: &Database, columns: &[Column]) -> Result<bool, KvError> {
+pub(crate) fn erase(
+    database: &Database,
+    columns: &[Column],
+    sequence: u64,
+) -> Result<bool, KvError> {
     let db = &database.db;
-    let sequence = db.latest_sequence_number();
     if !becomes_true(|| has_no_snapshot_before(db, sequence))? {
         return Ok(false);
     }
@@ -167,20 +170,23 @@ mod tests {
         write(&store, &|batch| batch.put(TRANSIENT, key.clone(), value.clone()));
         write(&store, &|batch| batch.delete(TRANSIENT, key.clone()));
         write(&store, &|batch| batch.put(TRANSIENT, "kept", "2"));
+        let sequence = store.sequence();
+        let later_reader = store.snapshot();
+        write(&store, &|batch| batch.put(TRANSIENT, "later", "3"));
 
-        assert!(!store.erase(PRIVATE_COLUMNS).unwrap());
+        assert!(!store.erase(PRIVATE_COLUMNS, sequence).unwrap());
         assert_eq!(kinds_with(&path, &key), ["MANIFEST", "log", "sst"].map(String::from).into());
         assert_eq!(kinds_with(&path, &value), ["log", "sst"].map(String::from).into());
         drop(reader);
         // The second time nothing has changed.
         for _ in 0..2 {
-            assert!(store.erase(PRIVATE_COLUMNS).unwrap());
+            assert!(store.erase(PRIVATE_COLUMNS, sequence).unwrap());
             assert_eq!(
                 [kinds_with(&path, &key), kinds_with(&path, &value)],
                 [[].into(), [].into()]
             );
         }
-        drop(store);
+        drop((later_reader, store));
         let store = open();
         assert_eq!(store.get(TRANSIENT, b"kept").unwrap().unwrap(), "2");
         assert_eq!(store.get(STATE.raw(), b"public").unwrap().unwrap(), "1");

@@ -261,9 +261,13 @@ impl Kv for RocksKv {
         self.database.compact(column, end);
     }
 
-    fn erase(&self, columns: &[Column]) -> Result<bool, KvError> {
+    fn sequence(&self) -> u64 {
+        self.database.db.latest_sequence_number()
+    }
+
+    fn erase(&self, columns: &[Column], sequence: u64) -> Result<bool, KvError> {
         self.check_running()?;
-        weft_blocking::wait(|| erasure::erase(&self.database, columns))
+        weft_blocking::wait(|| erasure::erase(&self.database, columns, sequence))
     }
 
     fn load(&self, bulk: &Bulk) -> Result<(), KvError> {

@@ -89,13 +89,18 @@ pub trait Kv: KvRead {
     /// Frees the disk space of a column's deleted keys before `end` now. It changes no data.
     fn reclaim(&self, _column: Column, _end: &[u8]) {}
 
-    /// Removes from the store's files all that was deleted or overwritten in these columns so far, keys
-    /// included. It changes no data, and rewrites the columns whole. `false` if a reader still needs
-    /// some of it: call it again later.
+    /// Stands for all writes so far, until the store is closed.
+    fn sequence(&self) -> u64 {
+        0
+    }
+
+    /// Removes from the store's files all that was deleted or overwritten in these columns up to a
+    /// [`Kv::sequence`], keys included. It changes no data, and rewrites the columns whole. `false` if a
+    /// reader from before then still needs some of it: call it again later.
     ///
     /// # Errors
     /// Fails when the files cannot be rewritten.
-    fn erase(&self, _columns: &[Column]) -> Result<bool, KvError> {
+    fn erase(&self, _columns: &[Column], _sequence: u64) -> Result<bool, KvError> {
         Ok(true)
     }
 }

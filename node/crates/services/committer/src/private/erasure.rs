@@ -36,6 +36,9 @@ pub const GRACE: Duration = Duration::from_secs(60);
 pub const PURGED_SUBMIT_WINDOW: Duration = Duration::from_secs(GRACE.as_secs() / 2);
 /// The pause after an erasure that failed, or that a reader held up.
 const RETRY_PAUSE: Duration = Duration::from_secs(30);
+/// A pause is also this many times as long as the work before it, so that a member's purges cannot keep
+/// a peer with much private data busy.
+const PAUSE_PER_WORK: u32 = 20;
 /// Small entries that are read or deleted at once.
 const SMALL_CHUNK: usize = 1024;
 
@@ -79,15 +82,18 @@ pub struct Eraser {
     interval: Duration,
     /// The newest purge when the ledger was opened. Earlier releases did not note it.
     last_at_start: Option<BlockNumber>,
-    /// The erasure that waits for its grace to end.
+    /// The erasure that waits for its grace to end, or for readers.
     begun: Option<Begun>,
     not_before: Option<Instant>,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 struct Begun {
     height: BlockNumber,
-    at: Instant,
+    /// The records of the transient store that have the grace. A later purge adds none.
+    waiting: Vec<Bytes>,
+    /// The store's sequence after the deletions. Readers that begin later do not hold it up.
+    deleted_at: Option<u64>,
 }
 
 impl Eraser {
@@ -131,24 +137,42 @@ impl Eraser {
         if self.pending(ledger)?.is_none() || self.not_before.is_some_and(|time| now() < time) {
             return Ok(());
         }
-        let begun = *self.begun.get_or_insert(Begun { height: ledger.height(), at: now() });
-        self.not_before = Some(now() + RETRY_PAUSE);
-        let waiting = waiting_values(ledger, begun.height)?;
-        if !waiting.is_empty() && now() < begun.at + GRACE {
-            self.not_before = Some(begun.at + GRACE);
-            return Ok(());
-        }
-        delete(ledger, TRANSIENT, &waiting)?;
-        delete(ledger, EXPIRY.raw(), &scheduled_names(ledger)?)?;
-        if !ledger.kv().erase(PRIVATE_COLUMNS)? {
-            return Ok(());
+        let began = now();
+        let outcome = self.advance(ledger);
+        let least = outcome.as_ref().copied().unwrap_or(RETRY_PAUSE);
+        self.not_before = Some(now() + least.max((now() - began) * PAUSE_PER_WORK));
+        outcome.map(drop)
+    }
+
+    /// Returns the pause before the next step.
+    fn advance(&mut self, ledger: &Ledger) -> Result<Duration, KvError> {
+        let begun = match &mut self.begun {
+            Some(begun) => begun,
+            none => {
+                let height = ledger.height();
+                let waiting = waiting_values(ledger, height)?;
+                let begun = none.insert(Begun { height, waiting, deleted_at: None });
+                if !begun.waiting.is_empty() {
+                    return Ok(GRACE);
+                }
+                begun
+            }
+        };
+        let sequence = if let Some(sequence) = begun.deleted_at {
+            sequence
+        } else {
+            delete(ledger, TRANSIENT, &begun.waiting)?;
+            delete(ledger, EXPIRY.raw(), &scheduled_names(ledger)?)?;
+            *begun.deleted_at.insert(ledger.kv().sequence())
+        };
+        if !ledger.kv().erase(PRIVATE_COLUMNS, sequence)? {
+            return Ok(RETRY_PAUSE);
         }
         let mut batch = Batch::new();
         batch.put_record(ERASED_BELOW, begun.height);
         ledger.kv().write(batch, Durability::Synced)?;
         self.begun = None;
-        self.not_before = Some(now() + self.interval);
-        Ok(())
+        Ok(self.interval)
     }
 }
 

@@ -32,6 +32,7 @@ use weft_validation::collection;
 use weft_validation::lifecycle::DefinitionError;
 use weft_validation::transaction::{Checked, Outcome};
 
+use super::erasure::note_purge;
 use super::transient::{self, KEPT, TxCollection, kept_prefix};
 
 /// Records that are read at once. They can be large.
@@ -204,7 +205,8 @@ pub(crate) fn drop_passed(
 /// Takes the values of the blocks that a snapshot stands for, where the state has their hashes. No other
 /// thread may write private data meanwhile.
 pub(crate) fn take_before_base(ledger: &Ledger, bundle: &Bundle) -> Result<(), PrivateError> {
-    let range = KeyRange::new(kept_prefix(0), kept_prefix(ledger.blocks().first_committed()));
+    let base = ledger.blocks().first_committed();
+    let range = KeyRange::new(kept_prefix(0), kept_prefix(base));
     for entry in entries(&**ledger.kv(), TRANSIENT, range) {
         let record = entry.and_then(KeptRecord::read).map_err(PrivateError::Store)?;
         let KeptRecord { key, namespace, collection: name, set, .. } = record;
@@ -219,6 +221,8 @@ pub(crate) fn take_before_base(ledger: &Ledger, bundle: &Bundle) -> Result<(), P
         }
         let mut batch = private.finish()?;
         batch.delete(TRANSIENT, key);
+        // A snapshot does not tell which values its blocks have purged.
+        note_purge(&mut batch, base.saturating_sub(1), weft_rpc::clock::now());
         ledger.write_late(batch).map_err(PrivateError::Store)?;
     }
     Ok(())

@@ -77,6 +77,27 @@ async fn values_that_were_never_submitted_go_after_the_grace_and_later_ones_stay
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_purge_during_the_grace_of_another_gets_its_own() {
+    let mut world = World::new().await;
+    let peer = world.peer(1).await;
+    peer.reaches(2).await;
+    let ledger = peer.channel.ledger();
+    world.tx(BOTH, &[(KEY, Some("abandoned"))]).keep(&peer);
+    world.tx(BOTH, &[("other", Some("on its way"))]).keep(&peer);
+    let mut eraser = Eraser::new(ledger, INTERVAL).unwrap();
+    let start = Instant::now();
+    for (key, waited) in [(KEY, Duration::ZERO), ("other", GRACE)] {
+        let purge = world.purge(BOTH, key);
+        commit(&mut world, &peer, purge).await;
+        eraser.turn(ledger, || start + waited).unwrap();
+    }
+    assert_eq!(columns_with(&peer, "abandoned"), [""; 0]);
+    assert_eq!(columns_with(&peer, "on its way"), ["transient"]);
+    assert_eq!(eraser.erased_below(ledger).unwrap(), ledger.height() - 1);
+    peer.channels.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_purge_that_an_earlier_release_committed_is_erased() {
     let mut world = World::new().await;
     let peer = world.peer(1).await;
