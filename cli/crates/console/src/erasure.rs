@@ -24,17 +24,14 @@ const RETRY_PAUSE: Duration = Duration::from_secs(30);
 const PAUSE_PER_REWRITE: u32 = 20;
 
 pub(crate) async fn run(app: Arc<App>, channel: Arc<Channel>) {
-    // It also changes when a gap is filled.
-    let mut heights = channel.height.subscribe();
-    heights.mark_changed();
-    while !app.settings.collections.is_empty() && heights.changed().await.is_ok() {
+    loop {
         let began = Instant::now();
         let least = match app.index.erase_purged(channel.id.as_str()).await {
+            Ok(false) if app.settings.collections.is_empty() => RETRY_PAUSE,
             Ok(false) => POLL_INTERVAL,
             Ok(true) => PAUSE,
             Err(error) => {
                 tracing::warn!(channel = %channel.id, error = report(&error), "failed to erase purged values");
-                heights.mark_changed();
                 RETRY_PAUSE
             }
         };

@@ -14,9 +14,12 @@ pub enum IndexError {
     /// PostgreSQL failed, or cannot be reached.
     #[error("PostgreSQL")]
     Postgres(#[source] PostgresError),
-    /// SQLite's write-ahead log cannot be emptied.
-    #[error("failed to empty SQLite's log: another program has a transaction open")]
-    LogInUse,
+    /// The database keeps replaced rows for a reader.
+    #[error("the database keeps old rows for an open transaction or a replica")]
+    EarlierReader,
+    /// PostgreSQL has skipped a rewrite.
+    #[error("the console's role must own the tables `writes` and `state` to rewrite them")]
+    NotOwner,
     /// The database has a newer schema.
     #[error(transparent)]
     Format(FormatError),

@@ -109,7 +109,8 @@ impl Index {
         self.write(move |connection| private::begin(connection, &names)).await
     }
 
-    /// Stops storing a collection, and erases its private keys and values.
+    /// Stops storing a collection, and clears its private keys and values. [`Index::erase_purged`] then
+    /// removes them from the files.
     ///
     /// # Errors
     /// When the database fails.
@@ -119,8 +120,11 @@ impl Index {
         (chaincode, collection): (&str, &str),
     ) -> Result<(), IndexError> {
         let names = [channel, chaincode, collection].map(Cell::name);
-        self.write(move |connection| private::end(connection, &names)).await?;
-        self.writer.run(erasure::rewrite).await
+        self.write(move |connection| {
+            private::end(connection, &names)?;
+            erasure::demand(connection, names[0].clone())
+        })
+        .await
     }
 
     /// Removes the values that a channel's indexed blocks have purged from the database's files.

@@ -26,6 +26,7 @@ mod postgres_error;
 pub mod read;
 pub mod records;
 mod replay;
+mod rewrite;
 mod schema;
 mod scratch;
 mod sessions;

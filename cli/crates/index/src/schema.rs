@@ -16,7 +16,8 @@ const ADDITIONS: &str = "CREATE INDEX IF NOT EXISTS deletions
     WHERE valid AND operation IN ('delete', 'purge');
     CREATE INDEX IF NOT EXISTS webhook_creations ON console_audit (channel)
     WHERE action = 'create-webhook';
-    CREATE TABLE IF NOT EXISTS erasures (channel TEXT PRIMARY KEY, erased_below BIGINT NOT NULL)";
+    CREATE TABLE IF NOT EXISTS erasures (channel TEXT PRIMARY KEY, erased_below BIGINT NOT NULL,
+    searched_below BIGINT NOT NULL, is_due BOOLEAN NOT NULL)";
 
 /// Stands in a script for the days from 1970 to a transaction, which each database writes differently.
 const DAY_OF_TRANSACTION: &str = "day_of(t.time)";

@@ -154,6 +154,27 @@ async fn a_purge_counts_as_erased_only_after_a_rewrite_and_not_behind_a_gap() {
 }
 
 #[tokio::test]
+async fn a_purge_behind_a_gap_and_an_ended_collection_are_erased_once() {
+    let ledger = story().await;
+    let erased_below = async || ledger.index.read(CHANNEL, |reader| reader.erased_below()).await;
+    let erase = async || ledger.index.erase_purged(CHANNEL).await.unwrap();
+    commit(&ledger, Batch::new, 0..4).await.unwrap();
+    ledger.index.commit(Batch::gap(CHANNEL, &chain_at(&ledger, 4), 5, None)).await.unwrap();
+    commit(&ledger, Batch::new, 5..7).await.unwrap();
+    assert_eq!([erase().await, erase().await], [true, false]);
+    assert_eq!(erased_below().await.unwrap(), Some(4));
+
+    for space in ledger.index.read(CHANNEL, |reader| reader.all_spaces()).await.unwrap() {
+        if let Some(collection) = &space.collection {
+            ledger.index.end_collection(CHANNEL, (&space.chaincode, collection)).await.unwrap();
+        }
+    }
+    assert_eq!(erased_below().await.unwrap(), Some(0));
+    assert_eq!([erase().await, erase().await], [true, false]);
+    assert_eq!(erased_below().await.unwrap(), None);
+}
+
+#[tokio::test]
 async fn blocks_outside_a_gap_are_not_filled_in() {
     let ledger = story().await;
     commit(&ledger, Batch::new, 0..2).await.unwrap();

@@ -436,7 +436,10 @@ const TESTS = {
             ).privateKey,
             key,
         );
+        const isInFiles = () => world.database.hasInFiles(`secret-prices-${key}-purged`);
+        assert.ok(await isInFiles());
         await world.api.submit('PurgePrivate', ['prices', `${key}-purged`]);
+        await until('no file has the purged value', async () => !(await isInFiles()));
         await create(world.api);
         await create(world.api);
         await until('the quote expires', async () => (await stored()).length === 1);

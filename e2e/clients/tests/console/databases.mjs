@@ -29,6 +29,10 @@ export function sqlite(file) {
         name: 'SQLite',
         location: file,
         rows: async (sql) => (await rows(sql)).map((row) => row.map((cell) => `${cell ?? ''}`)),
+        hasInFiles: (text) =>
+            [file, `${file}-wal`].some(
+                (one) => fs.existsSync(one) && fs.readFileSync(one).includes(text),
+            ),
         close() {},
     };
 }
@@ -103,6 +107,15 @@ export async function postgres() {
         port,
         directory,
         rows,
+        /** Whether the files of the tables with values have a text, in a row or beside the rows. */
+        async hasInFiles(text) {
+            await rows('CHECKPOINT');
+            const files = await rows(
+                "SELECT pg_relation_filepath('writes'), pg_relation_filepath('state')",
+            );
+            const content = (file) => fs.readFileSync(path.join(directory, 'data', file));
+            return files.flat().some((file) => content(file).includes(text));
+        },
         /** Writes a file in `data` that only the server can read. */
         write(name, content) {
             const file = path.join(directory, 'data', name);
@@ -166,6 +179,7 @@ export async function pgbouncer(database) {
         name: 'PgBouncer',
         location: `postgres://weft@127.0.0.1:${port}/postgres`,
         rows: database.rows,
+        hasInFiles: database.hasInFiles,
         async close() {
             if (server.kill('SIGQUIT')) {
                 await once(server, 'exit');

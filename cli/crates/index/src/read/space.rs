@@ -43,7 +43,7 @@ impl Space {
     }
 
     /// Binds the next two parameters.
-    pub(super) fn bind(&self, sql: Sql) -> Sql {
+    pub(crate) fn bind(&self, sql: Sql) -> Sql {
         sql.bind(Cell::name(&self.chaincode)).bind(Cell::name(self.collection()))
     }
 
