@@ -76,6 +76,12 @@ pub async fn reconcile(
     let names = backups.iter().filter(|one| is_good(one)).map(|one| one.name_any());
     status.kept_until = names.zip(ends).collect();
     let good = backups.iter().find(|one| is_good(one));
+    // The last whole backup stays for as long as the later ones lack something.
+    if good.is_some_and(|newest| !is_whole(newest))
+        && let Some(whole) = backups.iter().find(|one| is_whole(one))
+    {
+        status.kept_until.remove(&whole.name_any());
+    }
     status.last_good = good.map(|one| one.name_any());
     status.last_good_at = good.and_then(|one| status_of(one.as_ref()).taken_at);
     context.metrics.backup(&key, ScheduledLedgerBackup::KIND, status.last_good_at.as_deref());
