@@ -7,14 +7,14 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use weft_api::OrganizationSpec;
+use weft_api::{CaSpec, OrganizationSpec};
 use weft_local::certificates::material::register;
 use weft_local::directory::layout::{Layout, ORDERING};
 use weft_local::directory::state::State;
 use weft_local::progress::Terminal;
 use weft_local::{Runner, leave_supervisor, read_manifest};
 use weft_model::manifest::{Manifest, Object};
-use weft_model::pki::rollover::Phase;
+use weft_model::pki::rollover::{Phase, Rollover};
 use weft_types::ChannelId;
 
 use self::cas::Cas;
@@ -95,18 +95,20 @@ pub(super) async fn ca(dir: &Path, command: CaCommand) -> Result<(), CommandErro
             let own = manifest.organizations.iter().filter(|one| one.spec.external.is_none());
             request.orgs = own.map(|one| one.name.clone()).chain([ORDERING.to_owned()]).collect();
         }
+        // Those that are ahead of the others then keep their new keys.
+        let mut is_resumed = false;
         for org in &request.orgs {
-            let mut services = manifest.networks.iter_mut().map(|one| &mut one.spec.ordering);
-            let (name, spec) = match services.find(|one| org == ORDERING || *org == one.msp_id) {
-                Some(ordering) => (ORDERING, &mut ordering.ca),
-                None => {
-                    organization(manifest, org).map(|one| (one.name.as_str(), &mut one.spec.ca))?
-                }
-            };
+            let last = state.rollovers.get(ca_of(manifest, org)?.0);
+            let is_unfinished = |last: &Rollover| last.has_new_keys() && last.phase != Phase::Done;
+            is_resumed |= request.new_keys && last.is_some_and(is_unfinished);
+        }
+        for org in &request.orgs {
+            let (name, spec) = ca_of(manifest, org)?;
             let last = state.rollovers.get(name);
-            let is_next = last.is_none_or(|last| {
-                last.phase == Phase::Done || (request.new_keys && !last.has_new_keys())
-            });
+            if is_resumed && last.is_some_and(Rollover::has_new_keys) {
+                continue;
+            }
+            let is_next = request.new_keys || last.is_none_or(|last| last.phase == Phase::Done);
             let begun = last.map_or(0, |last| last.generation);
             spec.rollover = Some(request.spec(spec, begun, is_next, "0s"));
         }
@@ -114,6 +116,18 @@ pub(super) async fn ca(dir: &Path, command: CaCommand) -> Result<(), CommandErro
     })
     .await
     .map(drop)
+}
+
+/// The name under which the state has an organization or the orderers, and the spec of their CAs.
+fn ca_of<'a>(
+    manifest: &'a mut Manifest,
+    org: &str,
+) -> Result<(&'a str, &'a mut CaSpec), CommandError> {
+    let mut services = manifest.networks.iter().map(|one| &one.spec.ordering);
+    match services.position(|one| org == ORDERING || org == one.msp_id) {
+        Some(at) => Ok((ORDERING, &mut manifest.networks[at].spec.ordering.ca)),
+        None => organization(manifest, org).map(|one| (one.name.as_str(), &mut one.spec.ca)),
+    }
 }
 
 /// Returns the shared channels that do not have the newest MSPs of this owner yet.

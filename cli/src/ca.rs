@@ -67,7 +67,10 @@ impl Request {
     pub fn spec(&self, spec: &CaSpec, begun: u32, is_next: bool, overlap: &str) -> RolloverSpec {
         let present = spec.rollover.as_ref();
         let asked = present.map_or(0, |one| one.generation);
-        let generation = asked.max(begun.saturating_add(is_next.into()));
+        // The CAs of a rollover that waits to begin may exist already, and have leaked too.
+        let is_tainted = self.new_keys && present.is_some_and(|one| !one.new_keys);
+        let least = asked.saturating_add(is_tainted.into());
+        let generation = least.max(begun.saturating_add(is_next.into()));
         // A request after a leak stays in force, but its haste is not for the roll-overs after it.
         let kept = present.filter(|one| !one.new_keys || one.generation == generation);
         let overlap = self.overlap.as_deref().or(kept.map(|one| &*one.overlap)).unwrap_or(overlap);
@@ -83,6 +86,14 @@ impl Request {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_replacement_of_keys_skips_the_cas_of_a_waiting_rollover() {
+        let request = |new_keys| Request { orgs: Vec::new(), new_keys, overlap: None };
+        let rollover = Some(request(false).spec(&CaSpec::default(), 0, true, "24h"));
+        let waiting = CaSpec { rollover, ..CaSpec::default() };
+        assert_eq!(request(true).spec(&waiting, 0, true, "0s").generation, 2);
+    }
 
     #[test]
     fn a_rollover_neither_cancels_a_replacement_of_keys_nor_inherits_it() {

@@ -153,6 +153,11 @@ async fn all_keys_of_a_raft_network_are_replaced_under_load() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn all_keys_of_a_network_with_one_orderer_are_replaced_under_load() {
+    replace_keys(&crate::support::one_orderer()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn all_keys_of_a_bft_network_are_replaced_under_load() {
     replace_keys(BFT).await;
 }

@@ -8,6 +8,7 @@ use weft_model::pki::rollover::Rollover;
 use weft_objects::group::GroupSpec;
 use weft_objects::identity::CaError;
 use weft_objects::names::key;
+use weft_objects::topology::Node;
 
 use super::error::GroupError;
 use super::secrets::Secrets;
@@ -29,6 +30,13 @@ pub(super) async fn read(
         }
         _ => Ok(stored),
     }
+}
+
+/// Whether the last roll-over of a node's group gives it new keys, whatever the spec says by now.
+pub fn has_new_keys(context: &Context, node: &Node) -> bool {
+    let secret = find(&context.stores.secrets, &node.namespace, &node.group.rollover());
+    let record = |secret: &Secret| parse(&secret.data.as_ref()?.get(key::ROLLOVER)?.0).ok()?;
+    secret.and_then(|secret| record(&secret)).is_some_and(|record| record.has_new_keys())
 }
 
 pub(super) fn json(rollover: &Rollover) -> String {

@@ -16,6 +16,7 @@ use weft_objects::topology::Node;
 use super::retained::Retained;
 use crate::controllers::context::Context;
 use crate::controllers::endpoints::{self, Certified, Orderers};
+use crate::controllers::group::rollover;
 use crate::controllers::pods::is_ready;
 use crate::controllers::snapshot::Snapshot;
 use crate::controllers::stores::find;
@@ -43,7 +44,7 @@ pub(super) async fn unsettled(
     let mut unsettled: BTreeSet<String> = unpinned.map(|orderer| orderer.node.name).collect();
     // Otherwise every renewal keeps the key, and an orderer votes with either certificate.
     let ca = &network.ordering.ca;
-    let has_new_keys = ca.rollover.as_ref().is_some_and(|rollover| rollover.new_keys);
+    let has_new_keys = nodes.first().is_some_and(|node| rollover::has_new_keys(context, node));
     if ca.external.is_some() || !ca.revoked.is_empty() || has_new_keys {
         let access = endpoints::access(context, snapshot, network);
         let asked: Vec<_> =

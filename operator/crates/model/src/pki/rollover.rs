@@ -70,6 +70,9 @@ pub struct Rollover {
     /// The generation of the last roll-over with new keys, which may be this one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub new_keys_at: Option<u32>,
+    /// The overlap of a roll-over with new keys, so that a reverted manifest does not prolong it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub overlap: Option<String>,
 }
 
 impl Rollover {
@@ -99,15 +102,24 @@ impl Rollover {
     /// One that begins now.
     pub fn begin(generation: u32, old: [CaRef; 2], new: [CaRef; 2], now: Timestamp) -> Rollover {
         let since = now.seconds();
-        Rollover { generation, phase: Phase::Trusting, since, old, new, new_keys_at: None }
+        Rollover {
+            generation,
+            phase: Phase::Trusting,
+            since,
+            old,
+            new,
+            new_keys_at: None,
+            overlap: None,
+        }
     }
 
     /// The same as the successor of `last`, with new keys if the spec asks for them.
     #[must_use]
     pub fn after(self, last: Option<&Rollover>, spec: &CaSpec) -> Rollover {
-        let is_asked = spec.rollover.as_ref().is_some_and(|rollover| rollover.new_keys);
+        let asked = spec.rollover.as_ref().filter(|rollover| rollover.new_keys);
         let earlier = last.and_then(|last| last.new_keys_at);
-        Rollover { new_keys_at: is_asked.then_some(self.generation).or(earlier), ..self }
+        let new_keys_at = asked.map(|_| self.generation).or(earlier);
+        Rollover { new_keys_at, overlap: asked.map(|one| one.overlap.clone()), ..self }
     }
 
     /// Whether nodes and users get new keys in it.
@@ -175,10 +187,9 @@ impl Rollover {
     /// # Errors
     /// What applications still have time for, in words.
     pub fn next(&self, spec: &CaSpec, now: Timestamp) -> Result<Rollover, String> {
-        let overlap = spec
-            .rollover
-            .as_ref()
-            .map_or_else(RolloverSpec::default_overlap, |one| one.overlap.clone());
+        let asked = spec.rollover.as_ref().filter(|one| one.new_keys || self.overlap.is_none());
+        let overlap = asked.map(|one| &one.overlap).or(self.overlap.as_ref());
+        let overlap = overlap.cloned().unwrap_or_else(RolloverSpec::default_overlap);
         let overlap = weft_base::duration::parse(&overlap).map_err(|error| error.to_string())?;
         let until = Timestamp::from_seconds(self.since).saturating_add(overlap);
         let wait = |what| Err(format!("applications have until {until} to fetch {what}"));
@@ -285,6 +296,19 @@ mod tests {
             [1, 2, 3].map(|wanted| Rollover::due(Some(&record), &spec(wanted))),
             [None, None, Some(3)]
         );
+    }
+
+    #[test]
+    fn a_reverted_manifest_does_not_prolong_a_replacement_of_keys() {
+        let pair = || [(); 2].map(|()| CaRef { place: "ca".into(), fingerprint: "00".into() });
+        let mut leak = spec(1);
+        if let Some(rollover) = &mut leak.rollover {
+            (rollover.new_keys, rollover.overlap) = (true, "0s".into());
+        }
+        let record = Rollover::begin(1, pair(), pair(), NOW).after(None, &leak);
+        for reverted in [CaSpec::default(), spec(0)] {
+            assert_eq!(record.next(&reverted, NOW).unwrap().phase, Phase::Reissuing);
+        }
     }
 
     #[test]
