@@ -334,6 +334,13 @@ spec:
                   - type
                   type: object
                 type: array
+              erasedBelow:
+                additionalProperties:
+                  format: int64
+                  minimum: 0.0
+                  type: integer
+                description: For each channel, it has no private value that a block below this number has purged.
+                type: object
               failures:
                 description: Failures in a row to write or discard it. Each doubles the pause before the next attempt.
                 format: int64

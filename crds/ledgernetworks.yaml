@@ -201,6 +201,12 @@ spec:
               hibernate:
                 description: Whether all pods are stopped and the volumes kept, as with the annotation `weft.dev/hibernate`.
                 type: boolean
+              libraryCryptography:
+                description: |-
+                  Whether the network's programs leave all algorithms to libraries. It sets `limits.keyTables` to
+                  0, which costs CPU, and refuses GM and ProofOfStake, which only Weft's own code implements.
+                  A change restarts the nodes, one at a time.
+                type: boolean
               node:
                 default: {}
                 description: How nodes run, unless `ordering` or an organization says otherwise.
@@ -1016,6 +1022,11 @@ spec:
                             minLength: 1
                             nullable: true
                             type: string
+                          newKeys:
+                            description: |-
+                              Whether all nodes and users get new keys too, as they must after a leak. The CA server then
+                              forgets all secrets. It counts when `generation` is raised; set a short `overlap` with it.
+                            type: boolean
                           overlap:
                             default: 24h
                             description: |-
@@ -2473,6 +2484,9 @@ spec:
                 - message: the TLS of a network cannot change
                   rule: self == oldSelf
             type: object
+            x-kubernetes-validations:
+            - message: libraryCryptography excludes GM and ProofOfStake, which only Weft's own code implements
+              rule: '!has(self.libraryCryptography) || !self.libraryCryptography || ((!has(self.crypto) || self.crypto != ''GM'') && (!has(self.ordering) || !has(self.ordering.consensus) || self.ordering.consensus != ''ProofOfStake''))'
           status:
             default:
               observedGeneration: -1

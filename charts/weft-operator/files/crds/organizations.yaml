@@ -208,6 +208,11 @@ spec:
                         minLength: 1
                         nullable: true
                         type: string
+                      newKeys:
+                        description: |-
+                          Whether all nodes and users get new keys too, as they must after a leak. The CA server then
+                          forgets all secrets. It counts when `generation` is raised; set a short `overlap` with it.
+                        type: boolean
                       overlap:
                         default: 24h
                         description: |-
@@ -1111,7 +1116,7 @@ spec:
                     type: string
                   encryption:
                     description: |-
-                      The peers encrypt their ledgers on disk with SM4-GCM; not when absent. A peer that has ledgers
+                      The peers encrypt their ledgers on disk; not when absent. A peer that has ledgers
                       does not start after this was added or removed, or with another scope.
                     nullable: true
                     properties:

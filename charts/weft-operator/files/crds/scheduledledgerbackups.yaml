@@ -355,6 +355,13 @@ spec:
                   - type
                   type: object
                 type: array
+              keptUntil:
+                additionalProperties:
+                  type: string
+                description: |-
+                  When each good LedgerBackup will be deleted if all later backups succeed, RFC 3339. Absent while
+                  the schedule is suspended.
+                type: object
               lastGood:
                 description: Name of the newest LedgerBackup that is whole.
                 nullable: true
