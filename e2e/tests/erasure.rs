@@ -42,7 +42,8 @@ fn places_with(network: &LocalNetwork, secret: &str) -> BTreeSet<String> {
         (0..SECRET_BYTES).step_by(16).any(|at| text.contains(&secret[at..at + 16]))
     });
     let place = |file: &std::path::PathBuf| {
-        let parts = file.strip_prefix(network.dir()).unwrap().iter().take(2);
+        let parts = file.strip_prefix(network.dir()).unwrap().iter();
+        let parts = parts.filter(|part| *part != "nodes").take(2);
         let parts = Vec::from_iter(parts.map(|part| part.to_str().unwrap()));
         parts.join("/").trim_end_matches("-wal").to_owned()
     };

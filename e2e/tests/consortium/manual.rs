@@ -17,6 +17,8 @@ const SECTIONS: [&str; 8] = [
     "Remove a company",
     "Leave",
 ];
+/// The section that a test of its own runs, and not the whole story.
+const APART: &str = "Replace leaked keys";
 const COMPANIES: [&str; 10] =
     ["farm", "Farm", "mill", "Mill", "bakery", "Bakery", "shop", "Shop", "bank", "Bank"];
 
@@ -28,7 +30,9 @@ pub struct Manual {
 impl Manual {
     pub fn read() -> Manual {
         let all = SECTIONS.iter().flat_map(|section| steps(PAGE, section).unwrap());
-        Manual { steps: all.collect(), ran: RefCell::default() }
+        let apart = steps(PAGE, APART).unwrap();
+        let ran = RefCell::new(apart.iter().map(|step| pattern_of(&step.command)).collect());
+        Manual { steps: all.chain(apart).collect(), ran }
     }
 
     /// The page has this command, and promises nothing that it has not printed.
