@@ -31,6 +31,7 @@ mod cluster_release;
 mod cluster_renewal;
 mod cluster_replicas;
 mod cluster_scale;
+mod cluster_security;
 mod cluster_size;
 mod cluster_snapshots;
 mod cluster_source;
