@@ -201,13 +201,13 @@ async function measure(name, workplaces, databases) {
         const routes = pages.map((all) => all[number][1]);
         const hasEarlier = earlier && (await earlier.api.fetch(routes[1]())).status < 400;
         const times = [[], [], []];
-        // In turn, so that a slow moment of the machine hits all.
+        // In turn, so that a slow moment of the machine hits all, and neither program always comes first.
         for (let count = 0; count < REQUESTS; count += 1) {
             const route = routes[1]();
             times[0].push(await timeOf(indexed[0].api, routes[0]()));
-            times[1].push(await timeOf(indexed[1].api, route));
-            if (hasEarlier) {
-                times[2].push(await timeOf(earlier.api, route));
+            const compared = hasEarlier ? [1, 2] : [1];
+            for (const at of count % 2 ? compared : compared.toReversed()) {
+                times[at].push(await timeOf([...indexed, earlier][at].api, route));
             }
         }
         const [small, large, before] = times.map((some) => percentile(some, 0.95));
