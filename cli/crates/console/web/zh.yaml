@@ -247,7 +247,7 @@ Key starts with: 键的前缀
 Selector: 选择器
 Find: 查找
 No match so far: 暂无匹配
-A selector examines some thousand keys at a time. The next page goes on.: 选择器每次只检查一部分键，请翻到下一页继续。
+A page examines only a part of the keys. The next page goes on.: 每页只检查一部分键，请翻到下一页继续。
 No keys match: 没有匹配的键
 Try a shorter prefix, another selector, or another kind of keys.: 请尝试更短的前缀、其他选择器或其他类型的键。
 No keys: 没有键

@@ -50,6 +50,33 @@ async fn a_long_prefix_finds_only_its_keys_and_each_has_an_id() {
 }
 
 #[tokio::test]
+async fn a_past_state_is_whole_behind_thousands_of_deleted_and_later_keys() {
+    let mut ledger = Ledger::new().await;
+    let key = |number: u32| format!("{number:05}");
+    let is_kept = |number: &u32| number.is_multiple_of(499);
+    let blocks = [
+        ((0..3000).chain(9000..9500).collect::<Vec<_>>(), "1"),
+        ((0..9500).filter(|it| !is_kept(it) && !(3000..9000).contains(it)).collect(), ""),
+        ((0..9000).collect(), "later"),
+    ];
+    for (numbers, value) in &blocks {
+        let mut draft = ledger.draft();
+        numbers.iter().for_each(|number| draft.set.write("asset", &key(*number), value));
+        ledger.append([(draft.envelope(), Valid)]);
+    }
+    ledger.catch_up().await;
+    let expected = Vec::from_iter(blocks[0].0.iter().copied().filter(is_kept).map(key));
+    let check = move |reader: &mut weft_index::Reader<'_>| {
+        let space = Space { chaincode: "asset".to_owned(), collection: None };
+        let filter = KeyFilter { block: Some(2), ..KeyFilter::default() };
+        let listed = all(|paging| reader.keys(&space, &filter, paging));
+        assert_eq!(Vec::from_iter(listed.into_iter().map(|it| it.key.key)), expected);
+        Ok(())
+    };
+    ledger.read(check).await;
+}
+
+#[tokio::test]
 async fn certificates_that_expire_in_one_second_come_once_each() {
     let mut ledger = Ledger::new().await;
     let creators: Vec<_> = (0..20).map(|_| Network::new(1, 1).org(1).client.clone()).collect();

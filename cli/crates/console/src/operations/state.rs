@@ -30,6 +30,7 @@ pub(crate) struct Keys {
     /// keys, so it may be empty and still have a `next`.
     pub selector: Option<String>,
     /// The state as it was after this block, or at the end of this date or time. Not for a collection.
+    /// A page examines keys for 100 ms, so it may be empty and still have a `next`.
     pub at: Option<String>,
     pub limit: Option<Limit>,
     /// `next` of the page before.

@@ -56,13 +56,13 @@ impl Reader<'_> {
         let deadline = Instant::now() + TIME_LIMIT;
         let mut after = paging.text()?;
         let mut page_bytes = 0;
+        let shown = self.shown.clone();
         for _ in 0..EXAMINED_KEYS / FETCHED_KEYS {
-            let sql = self.select_keys(space, filter, after.take(), FETCHED_KEYS);
-            let mut found = self.connection.query(sql.then("LIMIT ?").bind(FETCHED_KEYS))?;
-            let is_last = !found.is_cut && found.rows.len() < FETCHED_KEYS;
-            let rows: VecDeque<_> =
-                found.rows.iter_mut().map(|row| read(&self.shown, row)).collect();
-            after = rows.back().filter(|_| !is_last).map(|row| row.version.stored_key.clone());
+            let part = (after.take(), FETCHED_KEYS);
+            let fetched = self.entries((space, filter), part, |row| read(&shown, row))?;
+            let is_full = fetched.items.len() == FETCHED_KEYS;
+            let rows = VecDeque::from(fetched.items);
+            after = fetched.next;
             let matches = search(parse()?, rows, paging.limit - items.len(), deadline);
             for row in matches.map_err(IndexError::Selector)? {
                 let Found { stored_key, key, at, time } = row.version;
@@ -72,7 +72,7 @@ impl Reader<'_> {
                     return Ok(Page { items, next: Some(text_cursor([&stored_key])) });
                 }
             }
-            if is_last || found.is_cut {
+            if after.is_none() || !is_full {
                 break;
             }
         }
@@ -94,11 +94,16 @@ fn whole_query(selector: &str) -> Result<String, IndexError> {
     }
 }
 
-fn read(shown: &Shown, row: &mut Row) -> weft_query::Row<Found> {
-    let version =
-        Found { stored_key: row.text(), key: shown.key(row), at: row.position(), time: row.time() };
+fn read(shown: &Shown, row: &mut Row) -> (weft_query::Row<Found>, String) {
+    let stored_key = row.text();
+    let version = Found {
+        stored_key: stored_key.clone(),
+        key: shown.key(row),
+        at: row.position(),
+        time: row.time(),
+    };
     let key = version.key.private_key.as_ref().unwrap_or(&version.key.key).clone();
-    weft_query::Row { key, value: Bytes::from(row.value_bytes()), version }
+    (weft_query::Row { key, value: Bytes::from(row.value_bytes()), version }, stored_key)
 }
 
 fn search(

@@ -8,6 +8,9 @@ use crate::data::Key;
 use crate::sql::{Cell, Sql};
 use crate::text;
 
+/// The columns of a key's entry, from a row `w` of `state` or `writes`. The stored key is the first.
+pub(super) const SELECT_ENTRY: &str = "SELECT w.key, w.chaincode, w.collection, w.key, w.full_key,
+    w.block, w.position, w.time, w.value_json, w.value_text, w.value_bytes FROM";
 /// The least stored key that does not start with U+0000.
 pub(super) const FIRST_SIMPLE_KEY: &str = "\u{1}\u{2}";
 

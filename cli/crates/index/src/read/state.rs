@@ -6,15 +6,11 @@ use serde::Serialize;
 use super::page::{Page, Paging, text_cursor};
 use super::past::PastState;
 use super::reader::{Reader, Shown};
-use super::space::{FIRST_SIMPLE_KEY, KeyFilter, Space};
+use super::space::{FIRST_SIMPLE_KEY, KeyFilter, SELECT_ENTRY, Space};
 use crate::data::{Data, Key, Position, Time};
 use crate::error::IndexError;
 use crate::sql::{Cell, Row, Sql};
 use crate::text;
-
-/// The columns that [`Entry::read`] reads, of a row `w` of `state` or `writes`.
-const SELECT: &str = "SELECT w.key, w.chaincode, w.collection, w.key, w.full_key, w.block,
-    w.position, w.time, w.value_json, w.value_text, w.value_bytes FROM";
 
 /// The most types of composite keys that are listed.
 const MAX_KEY_TYPES: usize = 50;
@@ -59,12 +55,12 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// Reads a row of [`SELECT`]; the cursor after it comes second.
+    /// Reads a row of [`SELECT_ENTRY`]; the stored key comes second.
     fn read(shown: &Shown, row: &mut Row) -> (Self, String) {
-        let cursor = text_cursor([&row.text()]);
+        let stored = row.text();
         let key = shown.key(row);
         let at = row.position();
-        (Self { key, at, time: row.time(), value: row.value().unwrap_or_default() }, cursor)
+        (Self { key, at, time: row.time(), value: row.value().unwrap_or_default() }, stored)
     }
 }
 
@@ -158,37 +154,31 @@ impl Reader<'_> {
         if !space.is_shown(&self.shown) {
             return Ok(Page { items: Vec::new(), next: None });
         }
-        let sql = self.select_keys(space, filter, paging.text()?, paging.limit + 1);
         let shown = self.shown.clone();
-        self.page(sql, paging.limit, |row| Entry::read(&shown, row))
+        let part = (paging.text()?, paging.limit);
+        let page = self.entries((space, filter), part, |row| Entry::read(&shown, row))?;
+        Ok(Page { next: page.next.map(|key| text_cursor([&key])), ..page })
     }
 
-    /// The keys after the stored key `after`, in their order: at least `wanted`, if there are as many.
-    pub(super) fn select_keys(
-        &self,
-        space: &Space,
-        filter: &KeyFilter,
-        after: Option<String>,
-        wanted: usize,
-    ) -> Sql {
-        let first = filter.first(after);
-        let sql = match filter.block {
-            Some(block) => self.past(space, block).keys(Sql::new(SELECT), filter, first, wanted),
-            None => {
-                let sql = self.select_current(space).then("AND w.key >= ?").bind(first);
-                filter.narrow(sql, "AND w.key < ?")
-            }
-        };
-        sql.then("ORDER BY w.key")
+    /// The entries after the stored key `after`. `read` gives an item and its stored key, and `next` is a
+    /// stored key. A page that is not the last may have fewer than `limit`, or none.
+    pub(super) fn entries<T>(
+        &mut self,
+        (space, filter): (&Space, &KeyFilter),
+        (after, limit): (Option<String>, usize),
+        read: impl FnMut(&mut Row) -> (T, String),
+    ) -> Result<Page<T>, IndexError> {
+        if let Some(block) = filter.block {
+            let past = PastState { channel: self.channel, space, block };
+            return self.past_entries((&past, filter), (after, limit), read);
+        }
+        let sql = self.select_current(space).then("AND w.key >= ?").bind(filter.first(after));
+        self.page(filter.narrow(sql, "AND w.key < ?").then("ORDER BY w.key"), limit, read)
     }
 
     fn select_current(&self, space: &Space) -> Sql {
-        let sql = self.sql(SELECT);
+        let sql = self.sql(SELECT_ENTRY);
         space.bind(sql.then("state w WHERE channel = ? AND chaincode = ? AND collection = ?"))
-    }
-
-    fn past<'a>(&'a self, space: &'a Space, block: u64) -> PastState<'a> {
-        PastState { channel: self.channel, space, block }
     }
 
     /// The public key that has this [`Key::key_id`], if a transaction has written it.
@@ -221,9 +211,10 @@ impl Reader<'_> {
         if !space.is_shown(&self.shown) {
             return Ok(None);
         }
+        let key = Cell::name(key);
         let sql = match block {
-            Some(block) => self.past(space, block).key(Sql::new(SELECT), key),
-            None => self.select_current(space).then("AND w.key = ?").bind(Cell::name(key)),
+            Some(block) => PastState { channel: self.channel, space, block }.key(key),
+            None => self.select_current(space).then("AND w.key = ?").bind(key),
         };
         let row = self.connection.first(sql)?;
         Ok(row.map(|mut row| Entry::read(&self.shown, &mut row).0))

@@ -85,7 +85,8 @@ pub(crate) struct Rows {
     pub rows: Vec<Row>,
     /// Whether more follow, which were left out for their size.
     pub is_cut: bool,
-    bytes: usize,
+    /// The size of the rows.
+    pub bytes: usize,
 }
 
 impl Rows {
