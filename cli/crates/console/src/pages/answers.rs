@@ -1,13 +1,10 @@
 //! Puts the answers of operations on a page.
 
-use std::collections::BTreeSet;
-
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Redirect, Response};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use weft_index::Reader;
 
 use super::display::Extent;
 use super::frame::{Frame, TRAIL, WHOLE};
@@ -104,13 +101,4 @@ pub(super) fn with<const N: usize>(scope: &Scope, parameters: [(&str, String); N
         parameters: parameters.map(|(name, value)| (name.to_owned(), value)).into(),
         ..scope.clone()
     }
-}
-
-/// The contracts that a form offers: those with a definition or with keys.
-pub(super) async fn contract_names(scope: &Scope) -> Answer<BTreeSet<String>> {
-    let list = |reader: &mut Reader<'_>| {
-        let with_keys = reader.spaces()?.into_iter().map(|space| space.chaincode);
-        Ok(with_keys.chain(reader.approved_chaincodes()?).collect())
-    };
-    scope.read(list).await
 }

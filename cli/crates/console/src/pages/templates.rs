@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use minijinja::value::{Kwargs, Serde};
-use minijinja::{AutoEscape, Environment, Error, ErrorKind, State, Value, escape_formatter};
+use minijinja::{AutoEscape, Environment, Error, ErrorKind, Value, escape_formatter};
 use regex::Regex;
 use weft_client::inspect::explain;
 use weft_crypto::sha256_parts;
@@ -40,20 +40,23 @@ static ICONS: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
     serde_yaml::from_str(include_str!("../../web/icons.yaml")).unwrap_or_default()
 });
 
-/// One for each language.
-static ENVIRONMENTS: LazyLock<BTreeMap<&str, Environment<'static>>> =
-    LazyLock::new(|| language::LANGUAGES.map(|language| (language, environment(language))).into());
+/// For each language, one that shortens text and one that does not.
+static ENVIRONMENTS: LazyLock<BTreeMap<&str, [Environment<'static>; 2]>> = LazyLock::new(|| {
+    let both = |language| [Extent::Brief, Extent::Whole].map(|it| environment(language, it));
+    language::LANGUAGES.map(|language| (language, both(language))).into()
+});
 
 pub(super) fn render(
     name: &str,
     language: &str,
     content: &serde_json::Value,
 ) -> Result<String, Error> {
-    let environment = ENVIRONMENTS.get(language).ok_or(ErrorKind::TemplateNotFound)?;
+    let [brief, whole] = ENVIRONMENTS.get(language).ok_or(ErrorKind::TemplateNotFound)?;
+    let environment = if content["frame"]["isWhole"] == true { whole } else { brief };
     environment.get_template(name)?.render(Serde(content))
 }
 
-fn environment(language: &'static str) -> Environment<'static> {
+fn environment(language: &'static str, extent: Extent) -> Environment<'static> {
     let mut environment = Environment::new();
     environment.set_loader(|name| {
         Ok(TEMPLATES
@@ -84,17 +87,11 @@ fn environment(language: &'static str) -> Environment<'static> {
     environment.add_filter("exact", exact);
     environment.add_filter("number", number);
     environment.add_filter("size", size);
-    environment.add_filter("cut", |state: &State<'_, '_>, text: &str, count| {
-        cut(text, extent(state).most(count))
-    });
-    environment.add_filter("cut_key", |state: &State<'_, '_>, text: &str, count| {
-        cut_key(text, extent(state).most(count))
-    });
-    environment.add_function("most", |state: &State<'_, '_>, count: usize| {
-        extent(state).most(count).min(u32::MAX as usize)
-    });
+    environment.add_filter("cut", move |text: &str, count| cut(text, extent.most(count)));
+    environment.add_filter("cut_key", move |text: &str, count| cut_key(text, extent.most(count)));
+    environment.add_function("most", move |count: usize| extent.most(count).min(u32::MAX as usize));
     environment.add_filter("in_words", in_words);
-    environment.add_filter("cut_hashes", |state: &State<'_, '_>, text: &str| match extent(state) {
+    environment.add_filter("cut_hashes", move |text: &str| match extent {
         Extent::Brief => cut_hashes(text),
         Extent::Whole => text.to_owned(),
     });
@@ -155,11 +152,6 @@ fn size(bytes: f64) -> String {
         .find(|(_, factor)| bytes >= *factor)
         .unwrap_or(("B", 1.0));
     format!("{} {unit}", number(bytes / factor))
-}
-
-fn extent(state: &State<'_, '_>) -> Extent {
-    let is_whole = state.lookup("frame").and_then(|frame| frame.get_attr("isWhole").ok());
-    if is_whole.is_some_and(|it| it.is_true()) { Extent::Whole } else { Extent::Brief }
 }
 
 /// The first characters of a key. The start of its hash tells it from others with the same beginning.
@@ -261,7 +253,7 @@ mod tests {
     #[test]
     fn every_template_compiles_and_marks_nothing_as_safe() {
         for (name, source) in TEMPLATES {
-            ENVIRONMENTS["en"].get_template(name).unwrap();
+            ENVIRONMENTS["en"][0].get_template(name).unwrap();
             assert!(!source.contains("safe") && !source.contains("autoescape"), "{name}");
         }
     }

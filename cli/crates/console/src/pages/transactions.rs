@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use weft_index::read::{Page, Paging, Signer, Transaction, Write};
 use weft_index::{IndexError, Reader};
 
-use super::answers::{contract_names, listed, run};
+use super::answers::{listed, run};
 use super::display::{self, Extent};
 use crate::operations::parameters::Answer;
 use crate::operations::{explanation, ledger, pasted, proof};
@@ -20,20 +20,28 @@ const COMPARED_WRITES: usize = 50;
 const ID_DIGITS: usize = 64;
 
 pub(super) async fn all(scope: Scope, _: Extent) -> Answer<Value> {
-    let list = listed(list(&scope).await)?;
-    let creator = scope.get("creator").unwrap_or_default().to_owned();
-    let choices = scope.read(move |reader| Ok((reader.call_names()?, reader.identity(&creator)?)));
-    let (names, creator) = choices.await?;
-    Ok(json!({
-        "list": list, "contracts": contract_names(&scope).await?, "creator": creator,
+    // `json!` would copy the rows.
+    let list = list(&scope).await.or_else(|problem| listed(Answer::<()>::Err(problem)))?;
+    let creator = scope.get("creator").map(str::to_owned);
+    let choices = scope.read(move |reader| {
+        let creator = creator.map(|id| reader.identity(&id)).transpose()?;
+        Ok((reader.call_names()?, reader.chaincodes()?, creator))
+    });
+    let (names, contracts, creator) = choices.await?;
+    let mut content = json!({
+        "contracts": contracts, "creator": creator,
         "functions": names.functions, "organizations": names.organizations,
-    }))
+    });
+    content["list"] = list;
+    Ok(content)
 }
 
 /// The transactions that the scope's parameters choose.
 pub(super) async fn list(scope: &Scope) -> Answer<Value> {
     let Page { items, next } = run(scope, ledger::transactions).await?;
-    Ok(json!({"items": rows(scope, items).await?, "next": next}))
+    let mut list = json!({"next": next});
+    list["items"] = rows(scope, items).await?.into();
+    Ok(list)
 }
 
 pub(super) async fn rows(scope: &Scope, transactions: Vec<Transaction>) -> Answer<Vec<Value>> {

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use weft_index::Time;
 use weft_index::read::Page;
 
-use super::answers::{attempt, contract_names, listed, run, with};
+use super::answers::{attempt, listed, run, with};
 use super::display::Extent;
 use super::{columns, plot, proposals, transactions};
 use crate::app::now;
@@ -45,9 +45,9 @@ pub(super) async fn block(mut scope: Scope, _: Extent) -> Answer<Value> {
     let block = scope.take("block").unwrap_or_default();
     let block = ledger::block(scope.clone(), ledger::OneBlock { block }).await?;
     scope.set("block", block.block.number);
-    Ok(
-        json!({"list": transactions::list(&scope).await?, "block": block, "height": scope.channel.height()}),
-    )
+    let mut content = json!({"block": block, "height": scope.channel.height()});
+    content["list"] = transactions::list(&scope).await?;
+    Ok(content)
 }
 
 pub(super) async fn events(scope: Scope, extent: Extent) -> Answer<Value> {
@@ -61,7 +61,10 @@ pub(super) async fn events(scope: Scope, extent: Extent) -> Answer<Value> {
         true => columns::table(&payloads, extent),
         false => columns::lines(&payloads, extent),
     };
-    Ok(json!({"list": listed(list)?, "table": table, "contracts": contract_names(&scope).await?}))
+    let contracts = scope.read(|reader| reader.chaincodes()).await?;
+    let mut content = json!({"table": table, "contracts": contracts});
+    content["list"] = listed(list)?;
+    Ok(content)
 }
 
 pub(super) async fn contracts(scope: Scope, _: Extent) -> Answer<Value> {

@@ -4,7 +4,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Redirect, Response};
 use serde_json::{Value, json};
 
-use super::answers::{contract_names, prepare, render};
+use super::answers::{prepare, render};
 use super::display::Extent;
 use super::fields::{Body, Fields};
 use super::frame::Frame;
@@ -16,7 +16,7 @@ use crate::sessions::random_text;
 
 pub(super) async fn show(scope: Scope, _: Extent) -> Answer<Value> {
     let list = webhooks::list(scope.clone(), Nothing {}).await?;
-    let contracts = contract_names(&scope).await?;
+    let contracts = scope.read(|reader| reader.chaincodes()).await?;
     let key = random_text().map_err(Problem::internal)?;
     let allowed = &scope.app.settings.webhooks.allow;
     Ok(json!({

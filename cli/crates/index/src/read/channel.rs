@@ -231,6 +231,15 @@ impl Reader<'_> {
         self.connection.all(sql, |row| row.name())
     }
 
+    /// The chaincodes that have an approval or keys, by name.
+    pub fn chaincodes(&mut self) -> Result<Vec<String>, IndexError> {
+        let sql = self.sql(
+            "SELECT chaincode FROM approvals WHERE channel = ?
+             UNION SELECT chaincode FROM namespaces WHERE channel = ? ORDER BY 1",
+        );
+        self.connection.all(sql.bind(self.channel), |row| row.name())
+    }
+
     /// The approvals of one sequence of a chaincode, oldest first.
     pub fn approvals(
         &mut self,
