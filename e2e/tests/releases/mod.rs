@@ -308,7 +308,10 @@ impl Fixture {
 async fn check_network(fixture: Fixture) {
     let up = fixture.command("up -f network.yaml --detach").output().unwrap();
     let said = String::from_utf8_lossy(&up.stderr);
-    assert!(up.status.success() && said.contains("added the marker WeftValidationV2"), "{said}");
+    // Today's programs have given their own fixtures the marker.
+    let is_released = !std::env::var(ARCHIVE).unwrap().contains("/unreleased/");
+    let has_added = said.contains("added the marker WeftValidationV2");
+    assert!(up.status.success() && has_added == is_released, "{said}");
     fixture.check_contents().await;
     let channel = fixture.network.channel().unwrap();
     let config = fixture.network.peer(0, 0).unwrap().config(&channel).await.unwrap();
