@@ -248,7 +248,8 @@ mod tests {
     #[test]
     fn a_backup_ends_when_as_many_later_ones_exist_as_are_kept() {
         let mut spec: ScheduledLedgerBackupSpec = serde_json::from_value(serde_json::json!({
-            "networkRef": "a", "destination": {}, "schedule": "0 3 * * *", "keep": 2,
+            "networkRef": "a", "destination": {"keySecretRef": {"name": "a"}},
+            "schedule": "0 3 * * *", "keep": 2,
         }))
         .unwrap();
         let found = Vec::from_iter(ends(&spec, 0, 4 * 3600));

@@ -333,6 +333,11 @@ fn every_rule_of_the_schemas_holds_without_an_api_server() {
             "replicas: 3",
             "replicas: 3\n  batch: {preferredMaxBytes: 99999999}",
         ),
+        (
+            "libraryCryptography excludes",
+            "replicas: 3",
+            "replicas: 3\n  crypto: GM\n  libraryCryptography: true",
+        ),
         ("Solo runs with", "consensus: Raft", "consensus: Solo"),
         ("BFT needs", "consensus: Raft", "consensus: BFT"),
         ("ProofOfStake needs", "consensus: Raft", "consensus: ProofOfStake"),
