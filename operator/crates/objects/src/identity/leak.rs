@@ -67,7 +67,8 @@ impl CaPair {
     }
 
     fn with_new_key(&self, leaf: &Leaf, now: Timestamp) -> Result<Obtained, IdentityError> {
-        let (usage, ca) = (leaf.usage, self.ca(leaf.root()).issuer());
+        let usage = leaf.usage;
+        let ca = self.ca(leaf.root()).issuer();
         let Fresh { certificate, key, reason } =
             pki::issue(leaf, None, ca, Reason::Leaked, now, self.certificates()).map_err(
                 |source| IdentityError::Issue {

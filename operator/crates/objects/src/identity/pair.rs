@@ -44,8 +44,16 @@ impl CaPair {
         };
         let parts = parts(&identity, &tls);
         let definition = definition_of(&msp_id, &parts)?;
-        let (beside, rollover) = (Vec::new(), None);
-        Ok(CaPair { msp_id, identity, tls, certificates, beside, rollover, parts, definition })
+        Ok(CaPair {
+            msp_id,
+            identity,
+            tls,
+            certificates,
+            beside: Vec::new(),
+            rollover: None,
+            parts,
+            definition,
+        })
     }
 
     /// The same after this roll-over, or during it.
