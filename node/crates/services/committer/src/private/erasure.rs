@@ -4,10 +4,11 @@
 //! the key's name in the schedule of expiry, and the values of transactions that were endorsed and never
 //! submitted. An [`Eraser`] deletes these, and then has the store rewrite its private columns.
 //!
-//! A transaction that was endorsed before the purge may be on its way, and must not be committed without
-//! its values. So they wait for [`GRACE`], and gateways refuse the transaction after half of that
-//! ([`may_be_erased`]).
+//! A transaction that was endorsed before the purge may be on its way, and should not be committed without
+//! the key's value. So that value waits for [`GRACE`], and gateways refuse the transaction after half of
+//! that ([`may_be_erased`]). The transaction's other values stay, in case it commits later all the same.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -22,13 +23,10 @@ use weft_ledger::kv::{
 };
 use weft_ledger::private::{Ending, Expiry};
 use weft_ledger::rwset::TxRwSet;
-use weft_protos::kvrwset::KvrwSet;
-use weft_protos::rwset::TxPvtReadWriteSet;
-use weft_protos::wire::decode_ordered;
 use weft_types::{BlockNumber, Timestamp};
 
 use super::expiry::CHUNK;
-use super::transient::height_of;
+use super::transient::{self, WrittenKey, height_of};
 
 /// How long a purged key's values wait for a transaction that was endorsed before the purge.
 pub const GRACE: Duration = Duration::from_secs(60);
@@ -91,9 +89,16 @@ pub struct Eraser {
 struct Begun {
     height: BlockNumber,
     /// The records of the transient store that have the grace. A later purge adds none.
-    waiting: Vec<Bytes>,
+    waiting: Vec<Waiting>,
     /// The store's sequence after the deletions. Readers that begin later do not hold it up.
     deleted_at: Option<u64>,
+}
+
+/// A record of the transient store, and those of its keys that were purged.
+#[derive(Debug)]
+struct Waiting {
+    record: Bytes,
+    purged: BTreeSet<WrittenKey>,
 }
 
 impl Eraser {
@@ -161,7 +166,9 @@ impl Eraser {
         let sequence = if let Some(sequence) = begun.deleted_at {
             sequence
         } else {
-            delete(ledger, TRANSIENT, &begun.waiting)?;
+            for Waiting { record, purged } in &begun.waiting {
+                transient::remove_keys(ledger, record, purged)?;
+            }
             delete(ledger, EXPIRY.raw(), &scheduled_names(ledger)?)?;
             *begun.deleted_at.insert(ledger.kv().sequence())
         };
@@ -177,37 +184,25 @@ impl Eraser {
 }
 
 /// The records of the transient store, from below `height`, that write a key which was purged since.
-fn waiting_values(ledger: &Ledger, height: BlockNumber) -> Result<Vec<Bytes>, KvError> {
+fn waiting_values(ledger: &Ledger, height: BlockNumber) -> Result<Vec<Waiting>, KvError> {
     let mut found = Vec::new();
     for entry in entries(ledger, TRANSIENT, CHUNK) {
-        let (key, value) = entry?;
-        let Some(stored_at) = height_of(&key).filter(|stored_at| *stored_at < height) else {
+        let (record, value) = entry?;
+        let Some(stored_at) = height_of(&record).filter(|stored_at| *stored_at < height) else {
             continue;
         };
-        // No transaction can use what cannot be decoded, and it expires.
-        let Ok(values) = decode_ordered::<TxPvtReadWriteSet>("private values", value) else {
-            continue;
-        };
-        if last_purge_in(ledger, values)?.is_some_and(|purge| purge.block >= stored_at) {
-            found.push(key);
+        let mut purged = BTreeSet::new();
+        for name in transient::written_keys(value) {
+            let last = last_purge(ledger, (&name.namespace, &name.collection), &name.key)?;
+            if last.is_some_and(|purge| purge.block >= stored_at) {
+                purged.insert(name);
+            }
+        }
+        if !purged.is_empty() {
+            found.push(Waiting { record, purged });
         }
     }
     Ok(found)
-}
-
-/// The newest purge of any written key.
-fn last_purge_in(ledger: &Ledger, values: TxPvtReadWriteSet) -> Result<Option<Version>, KvError> {
-    let mut last = None;
-    for part in values.ns_pvt_rwset {
-        for written in part.collection_pvt_rwset {
-            let set: KvrwSet = decode_ordered("private writes", written.rwset).unwrap_or_default();
-            for write in &set.writes {
-                let name = (part.namespace.as_str(), written.collection_name.as_str());
-                last = last.max(last_purge(ledger, name, &write.key)?);
-            }
-        }
-    }
-    Ok(last)
 }
 
 /// The entries of the schedule of expiry that name the key of a purged value.

@@ -10,12 +10,13 @@
 //! (text; empty for this peer's own endorsements, and in earlier versions). So the values of a
 //! transaction's collections, and of its different simulations, lie side by side.
 //! Value: the encoded `rwset.TxPvtReadWriteSet`, followed by the time at which it was stored as one more
-//! field, which the digest does not cover and earlier versions ignore.
+//! field, which the digest does not cover and earlier versions ignore. A record keeps its key when an
+//! [erasure](super::erasure) removes some of its values.
 //!
 //! At commit all records of a transaction are compared with the hash in its block. Their number is
 //! bounded for each organization that sends them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use prost::Message as _;
@@ -23,8 +24,10 @@ use weft_ledger::Ledger;
 use weft_ledger::kv::column::TRANSIENT;
 use weft_ledger::kv::{Batch, Direction, Durability, Entries, KeyRange, KvError};
 use weft_protos::ext::decode;
+use weft_protos::kvrwset::KvrwSet;
 use weft_protos::rwset::tx_read_write_set::DataModel;
 use weft_protos::rwset::{CollectionPvtReadWriteSet, NsPvtReadWriteSet, TxPvtReadWriteSet};
+use weft_protos::wire::decode_ordered;
 use weft_rpc::clock;
 use weft_types::{BlockNumber, MspId, Timestamp};
 
@@ -232,6 +235,73 @@ fn parts<'a>(
     let parts = values.ns_pvt_rwset.iter().filter(move |part| part.namespace == namespace);
     let parts = parts.flat_map(|part| &part.collection_pvt_rwset);
     parts.filter(move |part| part.collection_name == collection).map(|part| &part.rwset)
+}
+
+/// A private key that a record writes.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct WrittenKey {
+    pub(super) namespace: String,
+    pub(super) collection: String,
+    pub(super) key: String,
+}
+
+/// The keys in a stored record. No transaction can use what cannot be decoded, and it expires.
+pub(super) fn written_keys(record: Bytes) -> Vec<WrittenKey> {
+    let mut keys = Vec::new();
+    retain_keys(record, |key| {
+        keys.push(key);
+        false
+    });
+    keys
+}
+
+/// Removes some keys with their values from a record, and the record if it has no others.
+pub(super) fn remove_keys(
+    ledger: &Ledger,
+    record: &Bytes,
+    keys: &BTreeSet<WrittenKey>,
+) -> Result<(), KvError> {
+    let Some(stored) = ledger.kv().get(TRANSIENT, record)? else { return Ok(()) };
+    let stamp = Stamp::decode(&*stored).unwrap_or_default();
+    let rest = retain_keys(stored, |key| !keys.contains(&key));
+    let mut batch = Batch::new();
+    if rest.ns_pvt_rwset.is_empty() {
+        batch.delete(TRANSIENT, record.clone());
+    } else {
+        let value = [rest.encode_to_vec(), stamp.encode_to_vec()].concat();
+        batch.put(TRANSIENT, record.clone(), value);
+    }
+    ledger.kv().write(batch, Durability::Buffered)
+}
+
+/// A record's writes of the keys that `stays` accepts. A collection that loses none keeps its bytes,
+/// and so its hash.
+fn retain_keys(record: Bytes, mut stays: impl FnMut(WrittenKey) -> bool) -> TxPvtReadWriteSet {
+    let mut values: TxPvtReadWriteSet =
+        decode_ordered("private values", record).unwrap_or_default();
+    values.ns_pvt_rwset.retain_mut(|part| {
+        part.collection_pvt_rwset.retain_mut(|written| {
+            let mut set: KvrwSet =
+                decode_ordered("private writes", written.rwset.clone()).unwrap_or_default();
+            let mut stays = |key: &String| {
+                stays(WrittenKey {
+                    namespace: part.namespace.clone(),
+                    collection: written.collection_name.clone(),
+                    key: key.clone(),
+                })
+            };
+            let count = |set: &KvrwSet| set.writes.len() + set.metadata_writes.len();
+            let before = count(&set);
+            set.writes.retain(|write| stays(&write.key));
+            set.metadata_writes.retain(|write| stays(&write.key));
+            if count(&set) < before {
+                written.rwset = set.encode_to_vec().into();
+            }
+            count(&set) > 0
+        });
+        !part.collection_pvt_rwset.is_empty()
+    });
+    values
 }
 
 /// Begins the keys of a block's kept records.

@@ -7,6 +7,8 @@
 //! [`crate::reconcile`]). Nothing is recorded for other organizations' implicit collections, whose
 //! members never change, nor for collections that are not defined. What the peer has [`kept`] counts
 //! without a membership.
+//!
+//! Writes from which an [`erasure`] has removed a key count as missing, but their other values are stored.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,7 +20,7 @@ use weft_ledger::kv::{Batch, KvError};
 use weft_ledger::private::{PrivateBatch, PrivateError, WritesKey, WritesProof, ending_with};
 use weft_ledger::state::{OverlayState, StateReader};
 use weft_ledger::{Ledger, UpdateBatch, Version};
-use weft_protos::kvrwset::KvrwSet;
+use weft_protos::kvrwset::{KvWrite, KvrwSet};
 use weft_types::{BlockNumber, ValidationCode};
 use weft_validation::lifecycle::IMPLICIT_COLLECTION;
 use weft_validation::transaction::{Checked, Endorsed, Outcome};
@@ -34,7 +36,6 @@ use super::transient::records;
 pub(crate) struct BlockValues {
     writes: Vec<CollectionWrites>,
     purges: Vec<Purge>,
-    /// Kept records of single values.
     singles: Vec<Single>,
     /// Deletions from the transient store.
     done: Batch,
@@ -61,7 +62,7 @@ struct Writes {
 struct Single {
     namespace: String,
     collection: String,
-    writes: Writes,
+    values: Vec<KvWrite>,
 }
 
 #[derive(Debug)]
@@ -117,6 +118,7 @@ impl BlockValues {
                 );
             }
             values.look_up(ledger, &transaction.tx_id, first)?;
+            values.look_up_singles(ledger, endorsed, first)?;
         }
         if !plan.collections.is_empty() {
             for record in kept::of_block(ledger, number) {
@@ -264,9 +266,8 @@ impl BlockValues {
     fn take_kept(&mut self, suite: Suite, record: KeptRecord, transactions: &[Checked]) {
         self.done.delete(TRANSIENT, record.key.clone());
         if record.kind == Kind::Value {
-            let KeptRecord { namespace, collection, encoded, set, .. } = record;
-            let writes = Writes { bytes: encoded, set };
-            return self.singles.push(Single { namespace, collection, writes });
+            let KeptRecord { namespace, collection, set, .. } = record;
+            return self.singles.push(Single { namespace, collection, values: set.writes });
         }
         let Some(written) = record.hashes_in(transactions) else { return };
         let first = self.writes.partition_point(|writes| writes.id.index < record.place);
@@ -296,6 +297,36 @@ impl BlockValues {
         }
         Ok(())
     }
+
+    /// Takes the single values that the transient store has of a transaction's missing writes, which
+    /// begin at `first`.
+    fn look_up_singles(
+        &mut self,
+        ledger: &Ledger,
+        endorsed: &Endorsed,
+        first: usize,
+    ) -> Result<(), KvError> {
+        for wanted in self.writes.iter().skip(first).filter(|writes| writes.is_wanted()) {
+            let WritesId { tx_id, namespace, collection, .. } = &wanted.id;
+            let parts = endorsed.rwset.namespace(namespace).into_iter();
+            let parts = parts.flat_map(|part| &part.collections);
+            let hashes = parts
+                .filter(|part| part.collection == *collection)
+                .flat_map(|part| &part.hashed.hashed_writes)
+                .map(|write| (write.key_hash.clone(), write.value_hash.clone()));
+            let mut proof = WritesProof::of_values(ledger.suite(), hashes.collect());
+            let mut values = Vec::new();
+            for record in records(ledger, tx_id) {
+                for writes in record?.parts(namespace, collection) {
+                    values.extend(proof.values_in(writes));
+                    proof.take(writes);
+                }
+            }
+            let (namespace, collection) = (namespace.clone(), collection.clone());
+            self.singles.push(Single { namespace, collection, values });
+        }
+        Ok(())
+    }
 }
 
 impl Single {
@@ -309,7 +340,7 @@ impl Single {
         let name = (self.namespace, self.collection);
         let Some(collection) = plan.collections.get(&name) else { return Ok(()) };
         let suite = hashes.suite();
-        for write in self.writes.set.writes {
+        for write in self.values {
             let hash = hashes.get_hash(&name.0, &name.1, &suite.hash(write.key.as_bytes()));
             let hash = hash.map_err(PrivateError::State)?;
             if hash.is_some_and(|hash| suite.hash(&write.value) == hash.value[..]) {

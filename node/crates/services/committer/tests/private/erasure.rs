@@ -77,6 +77,32 @@ async fn values_that_were_never_submitted_go_after_the_grace_and_later_ones_stay
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_transaction_that_commits_after_the_erasure_lacks_only_the_purged_value() {
+    let mut world = World::new().await;
+    let peer = world.peer(1).await;
+    peer.reaches(2).await;
+    let ledger = peer.channel.ledger();
+    let late = world.tx(BOTH, &[(KEY, Some("to be erased")), ("other", Some("to be kept"))]);
+    late.keep(&peer);
+    let purge = world.purge(BOTH, KEY);
+    commit(&mut world, &peer, purge).await;
+    let mut eraser = Eraser::new(ledger, INTERVAL).unwrap();
+    let start = Instant::now();
+    for waited in [Duration::ZERO, GRACE] {
+        eraser.turn(ledger, || start + waited).unwrap();
+    }
+    assert_eq!(eraser.erased_below(ledger).unwrap(), ledger.height());
+
+    world.order(&[late.envelope()]);
+    peer.reaches(4).await;
+    assert_eq!(peer.value(BOTH, "other"), Some(("to be kept".to_owned(), 3)));
+    for text in [KEY, "to be erased"] {
+        assert_eq!(columns_with(&peer, text), [""; 0]);
+    }
+    peer.channels.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_purge_during_the_grace_of_another_gets_its_own() {
     let mut world = World::new().await;
     let peer = world.peer(1).await;
