@@ -93,6 +93,12 @@ async fn certificates_that_expire_in_one_second_come_once_each() {
         let recorded = vec![Name::new("Org1MSP", &name), Name::new("Org1MSP", "unseen")];
         let names = all(|paging| reader.names("", recorded.clone(), paging));
         assert!(recorded.iter().all(|name| names.iter().filter(|it| *it == name).count() == 1));
+        let lasts = reader.last_identities(&names, 8)?;
+        assert!(lasts.keys().eq(&names));
+        for (name, last) in lasts {
+            let own = reader.identities_of(&name, &Paging::first(8))?.items;
+            assert!(last.iter().map(|it| &it.signer).eq(own.iter().map(|it| &it.signer)));
+        }
         Ok(())
     };
     ledger.read(check).await;

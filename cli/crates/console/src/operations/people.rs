@@ -143,7 +143,8 @@ pub(crate) async fn certificates(scope: Scope, wanted: OnePerson) -> Answer<Page
     let paging = paging(wanted.limit, wanted.cursor);
     let directory = Directory::open(&scope).await?;
     let list = move |reader: &mut Reader<'_>| {
-        let Page { items, next } = directory.sources(reader, &name, &paging)?;
+        let seen = reader.identities_of(&name, &paging)?;
+        let Page { items, next } = directory.sources(seen, &name, &paging)?;
         Ok(Page { items: directory.judged(reader, items)?, next })
     };
     let (page, gaps) = scope.read(|reader| reader.with_gaps(None, list)).await?;
@@ -226,8 +227,10 @@ impl Directory {
     ) -> Result<Vec<Person>, IndexError> {
         let mut all = Vec::new();
         let mut counts = Vec::new();
+        let mut lasts = reader.last_identities(names, limit)?;
         for name in names {
-            let sources = self.sources(reader, name, &Paging::first(limit))?.items;
+            let seen = Page::whole(lasts.remove(name).unwrap_or_default());
+            let sources = self.sources(seen, name, &Paging::first(limit))?.items;
             counts.push(sources.len());
             all.extend(sources);
         }
@@ -247,13 +250,13 @@ impl Directory {
         Ok(names.iter().zip(counts).filter_map(person).collect())
     }
 
+    /// Adds the recorded certificates of a name to a page of its identities.
     fn sources(
         &self,
-        reader: &mut Reader<'_>,
+        Page { items, next }: Page<Identity>,
         name: &Name,
         paging: &Paging,
     ) -> Result<Page<Source<'_>>, IndexError> {
-        let Page { items, next } = reader.identities_of(name, paging)?;
         let seen =
             Page { items: items.into_iter().map(|it| Source::Ledger(it.into())).collect(), next };
         let place = |source: &Source<'_>| match source {

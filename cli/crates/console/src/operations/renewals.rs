@@ -43,9 +43,10 @@ fn unreplaced(
 ) -> Result<Vec<Identity>, IndexError> {
     all.retain(|one| holder(one).is_some());
     let first_ends: BTreeMap<_, _> = all.iter().rev().map(|it| (name(it), it.not_after)).collect();
+    let names = Vec::from_iter(first_ends.keys().cloned());
+    let lasts = reader.last_identities(&names, JUDGED_CERTIFICATES)?;
     let mut later = Vec::new();
-    for (name, first_end) in &first_ends {
-        let last = reader.identities_of(name, &Paging::first(JUDGED_CERTIFICATES))?.items;
+    for (last, first_end) in lasts.into_values().zip(first_ends.values()) {
         let is_later = |it: &Identity| it.not_after > *first_end && holder(it).is_some();
         later.extend(last.into_iter().rev().filter(is_later));
     }

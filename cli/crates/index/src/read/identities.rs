@@ -1,5 +1,7 @@
 //! The identities that have created, endorsed or signed something.
 
+use std::collections::BTreeMap;
+
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -7,11 +9,14 @@ use super::page::{Page, Paging, text_cursor};
 use super::reader::Reader;
 use crate::data::Time;
 use crate::error::IndexError;
-use crate::sql::{Cell, Row, Sql};
+use crate::sql::{Cell, Row, Rows, Sql};
 use crate::text;
 
 const SELECT: &str = "SELECT identity, msp_id, name, units, serial, not_before, not_after,
     certificate, first_block FROM identities WHERE channel = ?";
+
+/// The names whose identities one statement reads.
+const NAMES_AT_ONCE: usize = 32;
 
 /// An identity in short.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -183,6 +188,42 @@ impl Reader<'_> {
             "ORDER BY not_after DESC, serial DESC, first_block",
         ];
         self.by_expiry(name.narrow(self.sql(SELECT)), order, paging)
+    }
+
+    /// The first `limit` of [`identities_of`](Self::identities_of) for each of several names.
+    pub fn last_identities(
+        &mut self,
+        names: &[Name],
+        limit: usize,
+    ) -> Result<BTreeMap<Name, Vec<Identity>>, IndexError> {
+        let mut found = BTreeMap::from_iter(names.iter().map(|name| (name.clone(), Vec::new())));
+        for some in names.chunks(NAMES_AT_ONCE) {
+            let sql = self.sql(
+                "SELECT identity, msp_id, name, units, serial, not_before, not_after, certificate,
+                 first_block, name, msp_id FROM (SELECT *, row_number() OVER (PARTITION BY name, msp_id
+                 ORDER BY not_after DESC, serial DESC, first_block) AS place
+                 FROM identities WHERE channel = ?",
+            );
+            let parts = |part: usize| some.iter().map(move |name| name.stored[part].as_str());
+            let sql = sql.then("AND name IN").list(parts(0)).then("AND msp_id IN").list(parts(1));
+            let sql = sql.then(") placed WHERE place <= ? ORDER BY place").bind(limit);
+            let Rows { mut rows, is_cut, .. } = self.connection.query(sql)?;
+            if is_cut {
+                // One name's large certificates must not hide those of another.
+                for name in some {
+                    let own = self.identities_of(name, &Paging::first(limit))?;
+                    found.insert(name.clone(), own.items);
+                }
+                continue;
+            }
+            for row in &mut rows {
+                let (identity, name) = (Identity::read(row), Name::read(row));
+                if let Some(own) = found.get_mut(&name).filter(|_| some.contains(&name)) {
+                    own.push(identity);
+                }
+            }
+        }
+        Ok(found)
     }
 
     /// Anybody can copy a serial number and an expiry, so the first that the ledger had comes first.

@@ -137,9 +137,12 @@ impl Reader<'_> {
             .then("AND t.block IN (SELECT block FROM configs c WHERE c.channel = ?");
         let sql = signed_by(sql.bind(self.channel), name, msp_id.as_deref()).then(")");
         let mut all = self.matching(sql, &filter, paging.position()?, paging.limit)?;
+        // The order leaves PostgreSQL only the index. For `EXISTS` it reads all transactions when its
+        // statistics show few creators.
         let sql = self.sql(
-            "SELECT identity FROM identities i WHERE channel = ? AND name = ? AND EXISTS (
-             SELECT 1 FROM transactions t WHERE t.channel = i.channel AND t.creator = i.identity)",
+            "SELECT identity FROM identities i WHERE channel = ? AND name = ? AND identity = (
+             SELECT t.creator FROM transactions t WHERE t.channel = i.channel
+             AND t.creator >= i.identity ORDER BY t.creator LIMIT 1)",
         );
         let sql =
             sql.bind(Cell::name(name)).when("AND msp_id = ?", msp_id.as_deref().map(Cell::name));

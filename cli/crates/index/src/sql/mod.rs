@@ -62,6 +62,12 @@ impl Sql {
         self
     }
 
+    /// Appends a list of parameters in parentheses. There must be at least one.
+    pub(crate) fn list(mut self, values: impl ExactSizeIterator<Item = impl Into<Cell>>) -> Self {
+        self.text.extend([" (", &vec!["?"; values.len()].join(","), ")"]);
+        values.fold(self, Self::bind)
+    }
+
     /// Appends a condition with one parameter, if there is a value for it.
     pub(crate) fn when(self, text: &'static str, value: Option<impl Into<Cell>>) -> Self {
         match value {
