@@ -32,6 +32,7 @@ mod cluster_renewal;
 mod cluster_replicas;
 mod cluster_scale;
 mod cluster_security;
+mod cluster_signer;
 mod cluster_size;
 mod cluster_snapshots;
 mod cluster_source;

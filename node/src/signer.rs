@@ -1,7 +1,7 @@
 //! `weft-node signer`.
 
 use anyhow::Context;
-use weft_keystore::{ServedKey, SignerService};
+use weft_keystore::{KeyStore, ServedKey, SignerService};
 use weft_ops::health::Health;
 use weft_ops::metrics;
 use weft_rpc::listen::Security;
@@ -18,7 +18,11 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let Some((settings, logging)) = loaded.begin(|all| &all.logging)? else { return Ok(()) };
     weft_crypto::limit_key_tables(settings.limits.key_tables);
     let end = setup::until_asked_to_end()?;
-    let service = SignerService(settings.keys.into_iter().map(open).collect::<Result<_, _>>()?);
+    let service = SignerService {
+        store: KeyStore::of(&settings)?,
+        keys: settings.keys.into_iter().map(open).collect::<Result<_, _>>()?,
+        has_client_keys: settings.client_keys,
+    };
     let tls = setup::tls(&settings.tls)?;
     let _watch = tls.watch(settings.tls.reload_interval);
 
@@ -37,6 +41,7 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
 }
 
 fn open(SignerKey { name, key, clients }: SignerKey) -> anyhow::Result<(String, ServedKey)> {
-    let key = weft_keystore::open(&key).with_context(|| format!("failed to open key {name}"))?;
+    let key = (!key.as_os_str().is_empty()).then(|| weft_keystore::open(&key)).transpose();
+    let key = key.with_context(|| format!("failed to open key {name}"))?;
     Ok((name, ServedKey { key, clients }))
 }

@@ -346,6 +346,7 @@ async fn in_scope(
         toolchains: shared.toolchains.clone(),
         cluster_domain: shared.cluster_domain.clone(),
         shipments: Default::default(),
+        unstored_keys: Default::default(),
         backup_dir: shared.backup_dir.clone(),
         workload_identity: shared.workload_identity.clone(),
         transfers: shared.transfers.clone(),

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use weft_converge::Actor;
-use weft_crypto::{Certificate, CertificateError, KeyError, PrivateKey};
+use weft_crypto::{Certificate, CertificateError, KeyError};
 use weft_msp::{SigningIdentity, SigningIdentityError};
-use weft_objects::identity::SecretData;
+use weft_objects::identity::{KeyPlace, SecretData};
 use weft_objects::names::key;
 use weft_rpc::tls::{TlsError, TlsIdentity};
 use weft_types::MspId;
@@ -73,9 +73,14 @@ pub enum ActorError {
 ///
 /// # Errors
 /// [`ActorError`] names the Secret and the key of its data.
-pub fn read(secret: &str, data: &SecretData, msp_id: &MspId) -> Result<Actor, ActorError> {
+pub fn read(
+    secret: &str,
+    data: &SecretData,
+    msp_id: &MspId,
+    place: &KeyPlace,
+) -> Result<Actor, ActorError> {
     let source = Source { secret, data };
-    Ok(Actor { signer: Arc::new(source.signer(msp_id)?), tls: source.tls()? })
+    Ok(Actor { signer: Arc::new(source.signer(msp_id, place)?), tls: source.tls()? })
 }
 
 struct Source<'a> {
@@ -103,9 +108,10 @@ impl<'a> Source<'a> {
         })
     }
 
-    fn signer(&self, msp_id: &MspId) -> Result<SigningIdentity, ActorError> {
+    fn signer(&self, msp_id: &MspId, place: &KeyPlace) -> Result<SigningIdentity, ActorError> {
         let certificate = self.certificate(key::SIGN_CERT)?;
-        let private = PrivateKey::from_pkcs8_pem(self.text(key::SIGN_KEY)?)
+        let private = place
+            .read(self.text(key::SIGN_KEY)?)
             .map_err(|source| ActorError::Key { secret: self.secret(), source })?;
         SigningIdentity::new(msp_id.clone(), certificate, private)
             .map_err(|source| ActorError::Signer { secret: self.secret(), source })

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use k8s_openapi::ByteString;
 use weft_crypto::Suite;
-use weft_crypto::{CaProfile, CertificateAuthority, Name, Validity};
+use weft_crypto::{CaProfile, CertificateAuthority, Name, PrivateKey, Validity};
 use weft_model::Certificates;
 use weft_model::pki::{self, Role};
 use weft_objects::identity::{Ca, CaPair, Hold};
@@ -34,7 +34,7 @@ fn ca(name: &str) -> Ca {
         (key::CA_CERT.to_owned(), value(&chain)),
         (key::CA_KEY.to_owned(), value(&own.key().to_pkcs8_pem().unwrap())),
     ]);
-    Ca::read("own", &data, NOW).unwrap()
+    Ca::read("own", &data, &KeyPlace::default(), NOW).unwrap()
 }
 
 fn issue() -> SecretData {
@@ -62,7 +62,7 @@ fn text<'a>(data: &'a SecretData, name: &str) -> &'a str {
 #[test]
 fn an_identity_is_read_back_to_sign_and_connect_with() {
     let data = issue();
-    let actor = read("org1-user-admin", &data, &msp_id()).unwrap();
+    let actor = read("org1-user-admin", &data, &msp_id(), &KeyPlace::default()).unwrap();
     assert_eq!(actor.signer.msp_id(), &msp_id());
     assert_eq!(actor.signer.certificate().subject_cn(), Some("admin@org1"));
     let signature = actor.signer.sign(b"message").unwrap();
@@ -96,7 +96,7 @@ fn an_error_names_the_secret_and_its_key() {
         (with(key::TLS_CERT, &nothing), |e| matches!(e, ActorError::Tls { .. })),
     ];
     for (index, (data, is_expected)) in cases.iter().enumerate() {
-        let error = read("org1-user-admin", data, &msp_id()).unwrap_err();
+        let error = read("org1-user-admin", data, &msp_id(), &KeyPlace::default()).unwrap_err();
         assert!(is_expected(&error), "case {index}: {error:?}");
         assert!(error.to_string().contains("org1-user-admin"), "case {index}: {error}");
     }
@@ -107,7 +107,10 @@ fn an_error_names_the_secret_and_its_key() {
 fn no_key_is_shown() {
     let data = issue();
     let body = text(&data, key::SIGN_KEY).lines().nth(2).unwrap()[..24].to_owned();
-    assert!(!format!("{:?}", read("a", &data, &msp_id()).unwrap()).contains(&body));
+    assert!(
+        !format!("{:?}", read("a", &data, &msp_id(), &KeyPlace::default()).unwrap())
+            .contains(&body)
+    );
     let pem = text(&data, key::SIGN_KEY);
     let middle = pem.len() / 2;
     let patched = format!("{}!{}", &pem[..middle], &pem[middle..]);
@@ -115,7 +118,7 @@ fn no_key_is_shown() {
         for name in [key::SIGN_CERT, key::SIGN_KEY, key::TLS_CERT, key::TLS_KEY] {
             let mut data = data.clone();
             data.insert(name.to_owned(), value(bad));
-            let Err(error) = read("a", &data, &msp_id()) else { continue };
+            let Err(error) = read("a", &data, &msp_id(), &KeyPlace::default()) else { continue };
             let causes =
                 std::iter::successors(Some(&error as &dyn std::error::Error), |one| one.source());
             for cause in causes {

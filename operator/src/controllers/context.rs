@@ -12,6 +12,7 @@ use weft_objects::packages::Toolchains;
 use weft_rpc::clock;
 use weft_types::Timestamp;
 
+use super::key_service::Unstored;
 use super::shipments::Shipments;
 use super::stores::{Cached, Stores, find, select};
 use crate::apply::{Applier, ApplyError, Refusals};
@@ -44,6 +45,8 @@ pub struct Context {
     pub cluster_domain: String,
     /// How far the increments of each schedule have come.
     pub shipments: Shipments,
+    /// The keys that signers were asked for, and that no Secret has yet.
+    pub unstored_keys: Unstored,
     /// The volume for backups.
     pub backup_dir: Option<PathBuf>,
     /// The identity of the operator's pod at the clouds.

@@ -170,7 +170,8 @@ fn tls_roots(context: &Context, namespace: &str, msp: &str) -> Vec<Certificate> 
 fn admin(context: &Context, namespace: &str, group: &Group, msp_id: &MspId) -> Option<Actor> {
     let name = group.user(ADMIN);
     let secret = find(&context.stores.secrets, namespace, &name)?;
-    match actor::read(&name, secret.data.as_ref()?, msp_id) {
+    let place = super::key_service::cached(context, namespace, group);
+    match actor::read(&name, secret.data.as_ref()?, msp_id, &place) {
         Ok(actor) => Some(actor),
         Err(error) => {
             let error = weft_model::text::report(&error);

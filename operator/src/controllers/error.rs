@@ -21,6 +21,7 @@ impl ReconcileError {
             ReconcileError::Apply(error) | ReconcileError::Group(GroupError::Apply(error)) => {
                 error.can_retry()
             }
+            ReconcileError::Group(GroupError::Signer(_)) => true,
             ReconcileError::Group(_) => false,
         }
     }

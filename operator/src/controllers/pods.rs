@@ -7,7 +7,7 @@
 
 use std::sync::Arc;
 
-use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt;
@@ -32,6 +32,15 @@ pub struct Workload<'a> {
     pub refused: Option<String>,
     /// Its pods.
     pub pods: Vec<Arc<Pod>>,
+}
+
+/// What a Deployment says about pods that it could not make.
+pub fn refusal(deployment: &Deployment) -> Option<String> {
+    let conditions = deployment.status.as_ref()?.conditions.iter().flatten();
+    let mut failures = conditions.filter(|one| {
+        one.type_.as_deref() == Some("ReplicaFailure") && one.status.as_deref() == Some("True")
+    });
+    failures.find_map(|one| one.message.clone())
 }
 
 /// What keeps its pods from running, without a full stop; `None` where nothing does, or where they

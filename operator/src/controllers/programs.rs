@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use k8s_openapi::api::apps::v1::{Deployment, DeploymentCondition};
+use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::Pod;
 use weft_objects::conditions::Finding;
 use weft_objects::names::label;
@@ -88,20 +88,11 @@ async fn trouble(
     if let Some(message) = pods.iter().find_map(|pod| trouble::failed_build(pod)) {
         return Some(Trouble::Build(message));
     }
-    let status = live.and_then(|live| live.status.as_ref());
-    let refused = status.and_then(|status| {
-        let conditions = status.conditions.iter().flatten();
-        let is = |word: &Option<String>, expected| word.as_deref() == Some(expected);
-        let failed = |one: &&DeploymentCondition| {
-            is(&one.type_, "ReplicaFailure") && is(&one.status, "True")
-        };
-        conditions.filter(failed).find_map(|one| one.message.clone())
-    });
     let workload = Workload {
         namespace,
         maker: name,
         since: live.and_then(|live| live.metadata.creation_timestamp.clone()),
-        refused,
+        refused: live.and_then(pods::refusal),
         pods,
     };
     pods::trouble(context, &workload).await.map(Trouble::Pod)

@@ -76,6 +76,7 @@ pub fn of(error: &ReconcileError) -> Finding {
         GroupError::Ca(_) | GroupError::Bundle { .. } => {
             Finding::no(kind::CERTIFICATES, "CaUnusable", text)
         }
+        GroupError::Signer(finding) => finding.clone(),
         GroupError::Identity(_) | GroupError::Random(_) => {
             Finding::no(kind::CERTIFICATES, "NotIssued", text)
         }

@@ -65,6 +65,7 @@ pub fn context(server: &ApiServer, registry: &Registry) -> (Context, Requests, w
         },
         cluster_domain: weft_objects::names::CLUSTER_DOMAIN.to_owned(),
         shipments: Default::default(),
+        unstored_keys: Default::default(),
         backup_dir: None,
         workload_identity: Default::default(),
         transfers: tokio::sync::Semaphore::new(1).into(),

@@ -1240,6 +1240,274 @@ spec:
                                 type: object
                             type: object
                         type: object
+                      signer:
+                        description: |-
+                          Generates the keys of managed CAs and the signing keys of nodes and administrators in Vault or in
+                          hardware. Keys from before stay in their Secrets until a rollover with `newKeys`. For clusters only.
+                        nullable: true
+                        properties:
+                          image:
+                            description: An image of `weft-node` that also has the PKCS#11 library; the nodes' image when absent.
+                            maxLength: 512
+                            minLength: 1
+                            nullable: true
+                            type: string
+                          pkcs11:
+                            description: A hardware security module.
+                            nullable: true
+                            properties:
+                              module:
+                                description: The absolute path of the library in the signer's container.
+                                maxLength: 512
+                                pattern: ^/.+$
+                                type: string
+                              pinSecretRef:
+                                description: 'Secret with the key `pin`: the user''s PIN.'
+                                properties:
+                                  name:
+                                    description: Name of the Secret.
+                                    maxLength: 253
+                                    minLength: 1
+                                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                                    type: string
+                                required:
+                                - name
+                                type: object
+                              token:
+                                description: The token's label.
+                                maxLength: 32
+                                minLength: 1
+                                type: string
+                            required:
+                            - module
+                            - pinSecretRef
+                            - token
+                            type: object
+                          pod:
+                            description: Where and how its pods run. What is absent comes from the group's nodes.
+                            nullable: true
+                            properties:
+                              affinity:
+                                description: |-
+                                  Which Kubernetes nodes and pods it prefers or avoids, as in a pod's `affinity`. When absent, the
+                                  nodes of a group prefer different Kubernetes nodes.
+                                nullable: true
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              annotations:
+                                additionalProperties:
+                                  type: string
+                                description: More annotations on the pod.
+                                type: object
+                              containers:
+                                description: Containers that run beside Weft's, as in a pod's `containers`.
+                                items:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                                maxItems: 10
+                                type: array
+                              env:
+                                description: |-
+                                  More variables of Weft's container, as in a container's `env`. This field and the next four pass
+                                  only from the network's `node` to orderers and peers.
+                                items:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                                maxItems: 100
+                                type: array
+                              imagePullSecrets:
+                                description: 'Secrets of the same namespace, as `name: …`, with which the image is pulled.'
+                                items:
+                                  description: A Secret of the same namespace with which an image is pulled.
+                                  properties:
+                                    name:
+                                      description: Name of the Secret.
+                                      maxLength: 253
+                                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                                      type: string
+                                  required:
+                                  - name
+                                  type: object
+                                maxItems: 10
+                                type: array
+                              initContainers:
+                                description: Containers that run before Weft's, as in a pod's `initContainers`.
+                                items:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                                maxItems: 10
+                                type: array
+                              labels:
+                                additionalProperties:
+                                  type: string
+                                description: More labels on the pod. The operator's own cannot be changed.
+                                type: object
+                              nodeSelector:
+                                additionalProperties:
+                                  type: string
+                                description: Labels of the Kubernetes nodes on which the pod may run.
+                                type: object
+                              priorityClassName:
+                                description: Name of the pod's PriorityClass.
+                                maxLength: 253
+                                nullable: true
+                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                                type: string
+                              pullPolicy:
+                                description: When an image is pulled.
+                                enum:
+                                - Always
+                                - IfNotPresent
+                                - Never
+                                nullable: true
+                                type: string
+                              securityContext:
+                                description: |-
+                                  Fields that replace Weft's in the pod's `securityContext`, such as `runAsUser`. The pod has to keep
+                                  meeting the Pod Security Standard `restricted`.
+                                nullable: true
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              serviceAccountName:
+                                description: |-
+                                  Name of the pod's ServiceAccount; `default` when absent. Its token is not mounted. A contract does
+                                  not get the nodes'.
+                                maxLength: 253
+                                nullable: true
+                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                                type: string
+                              tolerations:
+                                description: Taints of Kubernetes nodes that the pod tolerates, as in a pod's `tolerations`.
+                                items:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                                maxItems: 50
+                                type: array
+                              topologySpreadConstraints:
+                                description: |-
+                                  How pods are spread over zones or hosts, as in a pod's `topologySpreadConstraints`. Without
+                                  a `labelSelector`, one counts the nodes of the same group, or the pods of the same contract.
+                                items:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                                maxItems: 10
+                                type: array
+                              userFromPlatform:
+                                description: |-
+                                  Whether the pod names no user and group, so that the platform assigns them, as OpenShift does.
+                                  Otherwise both are 65532.
+                                nullable: true
+                                type: boolean
+                              volumeMounts:
+                                description: Where Weft's container mounts them, as in a container's `volumeMounts`.
+                                items:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                                maxItems: 20
+                                type: array
+                              volumes:
+                                description: More volumes, as in a pod's `volumes`.
+                                items:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                                maxItems: 20
+                                type: array
+                            type: object
+                          replicas:
+                            description: Number of pods; 2 when absent.
+                            format: int32
+                            maximum: 9.0
+                            minimum: 1.0
+                            nullable: true
+                            type: integer
+                          resources:
+                            description: CPU and memory of its container; small requests and a limit of 256Mi when absent.
+                            nullable: true
+                            properties:
+                              claims:
+                                description: |-
+                                  Claims lists the names of resources, defined in spec.resourceClaims, that are used by this container.
+
+                                  This field depends on the DynamicResourceAllocation feature gate.
+
+                                  This field is immutable. It can only be set for containers.
+                                items:
+                                  description: ResourceClaim references one entry in PodSpec.ResourceClaims.
+                                  properties:
+                                    name:
+                                      description: Name must match the name of one entry in pod.spec.resourceClaims of the Pod where this field is used. It makes that resource available inside a container.
+                                      type: string
+                                    request:
+                                      description: Request is the name chosen for a request in the referenced claim. If empty, everything from the claim is made available, otherwise only the result of this request.
+                                      type: string
+                                  required:
+                                  - name
+                                  type: object
+                                type: array
+                              limits:
+                                additionalProperties:
+                                  description: "Quantity is a fixed-point representation of a number. It provides convenient marshaling/unmarshaling in JSON and YAML, in addition to String() and AsInt64() accessors.\n\nThe serialization format is:\n\n``` <quantity>        ::= <signedNumber><suffix>\n\n\t(Note that <suffix> may be empty, from the \"\" case in <decimalSI>.)\n\n<digit>           ::= 0 | 1 | ... | 9 <digits>          ::= <digit> | <digit><digits> <number>          ::= <digits> | <digits>.<digits> | <digits>. | .<digits> <sign>            ::= \"+\" | \"-\" <signedNumber>    ::= <number> | <sign><number> <suffix>          ::= <binarySI> | <decimalExponent> | <decimalSI> <binarySI>        ::= Ki | Mi | Gi | Ti | Pi | Ei\n\n\t(International System of units; See: http://physics.nist.gov/cuu/Units/binary.html)\n\n<decimalSI>       ::= m | \"\" | k | M | G | T | P | E\n\n\t(Note that 1024 = 1Ki but 1000 = 1k; I didn't choose the capitalization.)\n\n<decimalExponent> ::= \"e\" <signedNumber> | \"E\" <signedNumber> ```\n\nNo matter which of the three exponent forms is used, no quantity may represent a number greater than 2^63-1 in magnitude, nor may it have more than 3 decimal places. Numbers larger or more precise will be capped or rounded up. (E.g.: 0.1m will rounded up to 1m.) This may be extended in the future if we require larger or smaller quantities.\n\nWhen a Quantity is parsed from a string, it will remember the type of suffix it had, and will use the same type again when it is serialized.\n\nBefore serializing, Quantity will be put in \"canonical form\". This means that Exponent/suffix will be adjusted up or down (with a corresponding increase or decrease in Mantissa) such that:\n\n- No precision is lost - No fractional digits will be emitted - The exponent (or suffix) is as large as possible.\n\nThe sign will be omitted unless the number is negative.\n\nExamples:\n\n- 1.5 will be serialized as \"1500m\" - 1.5Gi will be serialized as \"1536Mi\"\n\nNote that the quantity will NEVER be internally represented by a floating point number. That is the whole point of this exercise.\n\nNon-canonical values will still parse as long as they are well formed, but will be re-emitted in their canonical form. (So always use canonical form, or don't diff.)\n\nThis format is intended to make it difficult to use these numbers without writing some sort of special handling code in the hopes that that will cause implementors to also use a fixed point implementation."
+                                  x-kubernetes-int-or-string: true
+                                description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
+                                type: object
+                              requests:
+                                additionalProperties:
+                                  description: "Quantity is a fixed-point representation of a number. It provides convenient marshaling/unmarshaling in JSON and YAML, in addition to String() and AsInt64() accessors.\n\nThe serialization format is:\n\n``` <quantity>        ::= <signedNumber><suffix>\n\n\t(Note that <suffix> may be empty, from the \"\" case in <decimalSI>.)\n\n<digit>           ::= 0 | 1 | ... | 9 <digits>          ::= <digit> | <digit><digits> <number>          ::= <digits> | <digits>.<digits> | <digits>. | .<digits> <sign>            ::= \"+\" | \"-\" <signedNumber>    ::= <number> | <sign><number> <suffix>          ::= <binarySI> | <decimalExponent> | <decimalSI> <binarySI>        ::= Ki | Mi | Gi | Ti | Pi | Ei\n\n\t(International System of units; See: http://physics.nist.gov/cuu/Units/binary.html)\n\n<decimalSI>       ::= m | \"\" | k | M | G | T | P | E\n\n\t(Note that 1024 = 1Ki but 1000 = 1k; I didn't choose the capitalization.)\n\n<decimalExponent> ::= \"e\" <signedNumber> | \"E\" <signedNumber> ```\n\nNo matter which of the three exponent forms is used, no quantity may represent a number greater than 2^63-1 in magnitude, nor may it have more than 3 decimal places. Numbers larger or more precise will be capped or rounded up. (E.g.: 0.1m will rounded up to 1m.) This may be extended in the future if we require larger or smaller quantities.\n\nWhen a Quantity is parsed from a string, it will remember the type of suffix it had, and will use the same type again when it is serialized.\n\nBefore serializing, Quantity will be put in \"canonical form\". This means that Exponent/suffix will be adjusted up or down (with a corresponding increase or decrease in Mantissa) such that:\n\n- No precision is lost - No fractional digits will be emitted - The exponent (or suffix) is as large as possible.\n\nThe sign will be omitted unless the number is negative.\n\nExamples:\n\n- 1.5 will be serialized as \"1500m\" - 1.5Gi will be serialized as \"1536Mi\"\n\nNote that the quantity will NEVER be internally represented by a floating point number. That is the whole point of this exercise.\n\nNon-canonical values will still parse as long as they are well formed, but will be re-emitted in their canonical form. (So always use canonical form, or don't diff.)\n\nThis format is intended to make it difficult to use these numbers without writing some sort of special handling code in the hopes that that will cause implementors to also use a fixed point implementation."
+                                  x-kubernetes-int-or-string: true
+                                description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
+                                type: object
+                            type: object
+                          vault:
+                            description: The transit engine of Vault.
+                            nullable: true
+                            properties:
+                              address:
+                                description: The server, such as `https://vault.example.com:8200`.
+                                maxLength: 300
+                                pattern: ^https?://[A-Za-z0-9._-]+(:[0-9]{1,5})?$
+                                type: string
+                              caSecretRef:
+                                description: 'Secret with the key `ca.crt`: the CAs of the server''s certificate. The public CAs when absent.'
+                                nullable: true
+                                properties:
+                                  name:
+                                    description: Name of the Secret.
+                                    maxLength: 253
+                                    minLength: 1
+                                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                                    type: string
+                                required:
+                                - name
+                                type: object
+                              mount:
+                                description: The path at which the engine is mounted; `transit` when absent.
+                                maxLength: 253
+                                minLength: 1
+                                nullable: true
+                                type: string
+                              namespace:
+                                description: The namespace of Vault Enterprise or OpenBao.
+                                maxLength: 253
+                                minLength: 1
+                                nullable: true
+                                type: string
+                              tokenSecretRef:
+                                description: Secret with the key `token`. A new token applies without a restart.
+                                properties:
+                                  name:
+                                    description: Name of the Secret.
+                                    maxLength: 253
+                                    minLength: 1
+                                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                                    type: string
+                                required:
+                                - name
+                                type: object
+                            required:
+                            - address
+                            - tokenSecretRef
+                            type: object
+                        type: object
                       tlsSecretRef:
                         description: |-
                           Secret with `tls.crt` and `tls.key` of the user's own CA for TLS; a managed CA is made

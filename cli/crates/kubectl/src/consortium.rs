@@ -221,7 +221,7 @@ impl Cluster {
             roots: admin.tls_roots()?,
             client: Some(admin.tls()?),
         })?;
-        let signer = Arc::new(admin.signer()?);
+        let signer = Arc::new(admin.signer(&self.0).await?);
         Ok(Some(OwnNode {
             service: Service::Orderer(Orderer::new(connection.clone(), signer.clone())),
             board: Board::new(connection, signer.clone()),
@@ -295,7 +295,7 @@ impl Cluster {
         let found = (endpoints, map.and_then(|map| map.data), admin.filter(Identity::is_complete));
         let (Some(endpoints), Some(data), Some(admin)) = found else { return Ok(None) };
         let (_, msp) = bundle::parse(&data)?;
-        Ok(Some(Nodes { msp, endpoints, admin: Arc::new(admin.signer()?) }))
+        Ok(Some(Nodes { msp, endpoints, admin: Arc::new(admin.signer(&self.0).await?) }))
     }
 }
 

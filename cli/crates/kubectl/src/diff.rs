@@ -206,7 +206,7 @@ async fn facts(
             && let Some(admin) =
                 Identity::of_group(context, &group, msp_id.as_str(), "admin").await?
         {
-            facts.admins.insert(msp_id.clone(), Arc::new(admin.signer()?));
+            facts.admins.insert(msp_id.clone(), Arc::new(admin.signer(context).await?));
         }
     }
     for channel in &network.channels {

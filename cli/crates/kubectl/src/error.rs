@@ -177,6 +177,16 @@ pub(crate) enum ClusterError {
         /// Its namespace.
         namespace: String,
     },
+    /// A key is at a signer that does not run.
+    #[error(
+        "the key is at the signer {0}, and no pod of it is ready; `kubectl weft status` shows why"
+    )]
+    NoSigner(String),
+    /// A key is to be exported that cannot leave its signer.
+    #[error(
+        "the key of {0} is in Vault or in hardware, and cannot be exported: use a user with the role Client"
+    )]
+    AtSigner(String),
     /// A Secret or ConfigMap lacks something.
     #[error("{object} has no {key}; `kubectl weft status` shows the operator's progress")]
     NoKey {

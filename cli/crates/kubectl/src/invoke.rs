@@ -65,7 +65,7 @@ pub(super) async fn reach_pod(
     let advice = advice_if_revoked(choice).unwrap_or_default();
     Ok(Reached {
         connection: Connection::new(&spec)?,
-        signer: Arc::new(identity.signer()?),
+        signer: Arc::new(identity.signer(context).await?),
         channel: ChannelId::new(&choice.channel.name_any())?,
         chaincode: choice.chaincode.clone(),
         no_certificate: None,

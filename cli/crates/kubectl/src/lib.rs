@@ -38,6 +38,7 @@ mod rehearsal;
 mod report;
 mod revocation;
 mod secret;
+mod signer;
 mod status;
 mod times;
 mod top;

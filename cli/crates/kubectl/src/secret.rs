@@ -5,6 +5,7 @@ use kube::ResourceExt;
 use weft_api::Organization;
 use weft_cli::identity;
 use weft_crypto::{Certificate, Crl, PrivateKey};
+use weft_keyfile::reference::KeyReference;
 use weft_model::pki::Holding;
 use weft_msp::SigningIdentity;
 use weft_objects::names::{Group, key};
@@ -13,10 +14,12 @@ use weft_types::MspId;
 
 use super::context::Context;
 use super::error::ClusterError;
+use super::signer;
 
 /// A user's identity. It is not printed.
 pub(super) struct Identity {
     object: String,
+    group: Group,
     msp_id: String,
     secret: Secret,
 }
@@ -50,7 +53,7 @@ impl Identity {
         let found = context.api::<Secret>().get_opt(&name).await;
         let secret = found.map_err(ClusterError::at(format!("read {object}")))?;
         let msp_id = msp_id.to_owned();
-        Ok(secret.map(|secret| Identity { object, msp_id, secret }))
+        Ok(secret.map(|secret| Identity { object, group: group.clone(), msp_id, secret }))
     }
 
     /// Reads the identity of a user.
@@ -92,10 +95,14 @@ impl Identity {
     /// The identity that signs.
     ///
     /// # Errors
-    /// [`ClusterError::NoKey`], [`ClusterError::BadKey`].
-    pub(super) fn signer(&self) -> Result<SigningIdentity, ClusterError> {
+    /// [`ClusterError::NoKey`], [`ClusterError::BadKey`]; those of [`signer::forward`].
+    pub(super) async fn signer(&self, context: &Context) -> Result<SigningIdentity, ClusterError> {
         let msp_id = MspId::new(&self.msp_id).map_err(self.bad("the MSP id"))?;
-        let private = PrivateKey::from_pkcs8_pem(&self.text(key::SIGN_KEY)?);
+        let text = self.text(key::SIGN_KEY)?;
+        let private = match KeyReference::parse(&text).map_err(self.bad(key::SIGN_KEY))? {
+            Some(reference) => signer::key(reference, signer::forward(context, &self.group).await?),
+            None => PrivateKey::from_pkcs8_pem(&text),
+        };
         let private = private.map_err(self.bad(key::SIGN_KEY))?;
         SigningIdentity::new(msp_id, self.certificate()?, private).map_err(self.bad(key::SIGN_CERT))
     }
@@ -132,6 +139,7 @@ impl Identity {
     /// # Errors
     /// [`ClusterError::NoKey`], [`ClusterError::BadKey`].
     pub(super) fn pem(&self) -> Result<(String, String), ClusterError> {
+        self.check_exportable()?;
         Ok((self.text(key::SIGN_CERT)?, self.text(key::SIGN_KEY)?))
     }
 
@@ -144,6 +152,7 @@ impl Identity {
         organization: &Organization,
         user: &str,
     ) -> Result<identity::Identity, ClusterError> {
+        self.check_exportable()?;
         let file = |(from, to): (&str, &str)| {
             let text = self.text(from).ok()?;
             // In a file, a private key can name a library to load or a file to read. A Secret is
@@ -164,6 +173,13 @@ impl Identity {
             secret: Some(secret_name(organization, user)),
             files: FOLDER.into_iter().filter_map(file).collect::<Result<_, _>>()?,
         })
+    }
+
+    fn check_exportable(&self) -> Result<(), ClusterError> {
+        match self.get(key::SIGN_KEY).is_some_and(KeyReference::is_in) {
+            true => Err(ClusterError::AtSigner(self.object.clone())),
+            false => Ok(()),
+        }
     }
 
     fn get(&self, key: &str) -> Option<&[u8]> {
@@ -216,6 +232,7 @@ mod tests {
         let data = keys.iter().map(|key| ((*key).to_owned(), ByteString(key.as_bytes().to_vec())));
         Identity {
             object: "Secret ledger/org1-user-ada".into(),
+            group: Group::Organization("org1".into()),
             msp_id: "Org1MSP".into(),
             secret: Secret { data: Some(data.collect()), ..Secret::default() },
         }
@@ -255,7 +272,7 @@ mod tests {
         let part = identity(&[key::SIGN_CERT]);
         assert!(!part.is_complete());
         assert_eq!(
-            part.signer().err().unwrap().to_string(),
+            part.pem().err().unwrap().to_string(),
             "Secret ledger/org1-user-ada has no key.pem; `kubectl weft status` shows the operator's progress"
         );
     }

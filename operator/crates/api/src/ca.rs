@@ -7,6 +7,7 @@ use crate::container::ResourceRequirements;
 use crate::patterns::{AFFILIATION, DURATION, HOST, OBJECT_NAME, SERIAL, URL};
 use crate::pod::PodOptions;
 use crate::shared::{ConfigMapRef, SecretRef};
+use crate::signer::SignerSpec;
 
 /// Where an organization's two CAs (identities and TLS) come from, each by itself: one may be the
 /// user's own and the other one managed.
@@ -37,6 +38,10 @@ pub struct CaSpec {
     /// Runs a server with the REST API of Fabric CA, at which applications register and enroll users.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub server: Option<CaServerSpec>,
+    /// Generates the keys of managed CAs and the signing keys of nodes and administrators in Vault or in
+    /// hardware. Keys from before stay in their Secrets until a rollover with `newKeys`. For clusters only.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signer: Option<SignerSpec>,
     /// Set where the keys of both CAs stay outside the cluster. It excludes the other fields.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external: Option<ExternalCaSpec>,

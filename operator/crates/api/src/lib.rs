@@ -34,6 +34,7 @@ mod references;
 mod rules;
 mod schema;
 mod shared;
+mod signer;
 #[cfg(feature = "kube")]
 mod status;
 #[cfg(feature = "kube")]
@@ -74,6 +75,7 @@ pub use shared::{
     BatchSpec, CertificateSpec, ConfigMapRef, CryptoSuite, DeletionPolicy, NodeSpec, SecretRef,
     StorageSpec,
 };
+pub use signer::{Pkcs11Spec, SignerSpec, VaultSpec};
 
 #[cfg(feature = "kube")]
 pub use self::{

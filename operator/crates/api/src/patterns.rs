@@ -104,7 +104,11 @@ pub const BLOCK_HASH: &str = "^[0-9a-f]{64}$";
 /// The same, or the word for a ledger that has no block yet.
 pub const GENESIS_HASH: &str = "^(new|[0-9a-f]{64})$";
 
+/// A file in a container.
+pub const ABSOLUTE_PATH: &str = "^/.+$";
+
 const WORDS: &[(&str, &str)] = &[
+    (ABSOLUTE_PATH, "a path that begins with a slash"),
     (GENESIS_HASH, "new, or a hash of 64 lower-case hexadecimal digits"),
     (PROPOSAL_ID, "the id of a proposal: 32 of a-z and 2-7"),
     (BLOCK_HASH, "a hash of 64 lower-case hexadecimal digits"),

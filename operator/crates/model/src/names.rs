@@ -167,6 +167,8 @@ pub mod component {
     pub const CA: &str = "authority";
     /// A CA server.
     pub const CA_SERVER: &str = "ca-server";
+    /// A signer, which keeps keys in Vault or in hardware.
+    pub const SIGNER: &str = "signer";
     /// A console.
     pub const CONSOLE: &str = "console";
     /// A user's identity.
@@ -209,6 +211,10 @@ pub mod port {
     pub const CA: u16 = 7054;
     /// A CA server's operations.
     pub const CA_OPERATIONS: u16 = 9443;
+    /// A signer's gRPC service.
+    pub const SIGNER: u16 = 7060;
+    /// A signer's operations.
+    pub const SIGNER_OPERATIONS: u16 = 9443;
     /// A console's pages and API.
     pub const CONSOLE: u16 = crate::console::PORT;
     /// A console's metrics.
@@ -245,11 +251,11 @@ pub mod port {
 pub mod key {
     /// CA Secret: the CA's certificate, followed by those above it, if any.
     pub const CA_CERT: &str = "tls.crt";
-    /// CA Secret: the CA's private key, PKCS#8 PEM.
+    /// CA Secret: the CA's private key as PKCS#8 PEM, or its reference at a signer.
     pub const CA_KEY: &str = "tls.key";
     /// Identity Secret: the signing certificate.
     pub const SIGN_CERT: &str = "cert.pem";
-    /// Identity Secret: the signing key, PKCS#8 PEM.
+    /// Identity Secret: the signing key as PKCS#8 PEM, or its reference at a signer.
     pub const SIGN_KEY: &str = "key.pem";
     /// Identity Secret: the TLS certificate, followed by intermediates, if any.
     pub const TLS_CERT: &str = "tls.crt";
@@ -292,6 +298,8 @@ pub mod key {
     pub const CA_REQUEST: &str = "tls.csr";
     /// CA Secret: the root, where [`CA_CERT`] ends below it, as cert-manager writes it.
     pub const CA_ROOT: &str = "ca.crt";
+    /// Signer Secret: the key of [`CA_ROOT`], which issues the certificates of the signer's clients.
+    pub const ROOT_KEY: &str = "ca.key";
     /// Roll-over Secret: the record, JSON.
     pub const ROLLOVER: &str = "rollover.json";
     /// Registrar Secret: the enrollment secret of `admin`.
@@ -406,6 +414,16 @@ impl Group {
     /// Every object of its CA server.
     pub fn ca_server(&self) -> String {
         format!("{}-ca-server", self.name())
+    }
+
+    /// The Service, Deployment, settings, NetworkPolicy and budget of its signer.
+    pub fn signer(&self) -> String {
+        format!("{}-signer", self.name())
+    }
+
+    /// The Secret with its signer's certificate, and the CA of that signer's clients.
+    pub fn signer_tls(&self) -> String {
+        format!("{}-tls", self.signer())
     }
 
     /// The Service, StatefulSet, settings, NetworkPolicy, budget and volume of its console, and

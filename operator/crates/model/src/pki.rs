@@ -181,7 +181,8 @@ impl Leaf {
         }
     }
 
-    fn key_suite(&self, issuer: &Certificate) -> Suite {
+    /// The suite of its key.
+    pub fn key_suite(&self, issuer: &Certificate) -> Suite {
         self.suite.unwrap_or(issuer.public_key().suite())
     }
 
@@ -466,8 +467,20 @@ pub fn make_root(
     now: Timestamp,
     certificates: &Certificates,
 ) -> Result<CaChain, IssueError> {
-    let key = new_key(use_.suite(certificates))?;
-    let subject = subject.into().to_der().map_err(IssueError::Issue)?;
+    root_for(new_key(use_.suite(certificates))?, &subject.into(), now, certificates)
+}
+
+/// The same for a given key.
+///
+/// # Errors
+/// [`IssueError`] when the certificate cannot be made.
+pub fn root_for(
+    key: PrivateKey,
+    subject: &CaSubject,
+    now: Timestamp,
+    certificates: &Certificates,
+) -> Result<CaChain, IssueError> {
+    let subject = subject.to_der().map_err(IssueError::Issue)?;
     let profile = root_profile(Name::default(), now, certificates);
     let root = CertificateAuthority::new_root_as(&subject, key, &profile);
     root.map(CaChain::from).map_err(IssueError::Issue)

@@ -84,6 +84,10 @@ fn needs_cluster(manifest: &Manifest) -> Vec<Problem> {
         }
     }
     for (object, field, name, ca) in cas(manifest) {
+        if ca.signer.is_some() {
+            let instead = "put the URI of a key in place of each key file";
+            refuse(&object, &format!("{field}.signer"), instead);
+        }
         for (secret, folder, is_set) in [
             ("identitySecretRef", "ca", ca.identity_secret_ref.is_some()),
             ("tlsSecretRef", "tlsca", ca.tls_secret_ref.is_some()),

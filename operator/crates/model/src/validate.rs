@@ -36,6 +36,7 @@ mod ordering;
 mod policies;
 mod program;
 mod sharing;
+mod signer;
 mod storage;
 
 use checker::Checker;
@@ -300,6 +301,7 @@ impl Checker {
         }
         let snapshot_join = self.snapshot_join(&object, &spec.peers);
         self.console(&object, spec, &users);
+        self.users_at_signer(&object, spec);
         let with_attributes = spec.users.iter().position(|user| !user.attributes.is_empty());
         if let Some(index) = with_attributes.filter(|_| spec.ca.external.is_some()) {
             let message = "others run the CAs, so they set attributes: leave them out";

@@ -45,6 +45,8 @@ pub mod kind {
     pub const ROLLED_OVER: &str = "RolledOver";
     /// The CA server answers.
     pub const CA_SERVER: &str = "CaServerReady";
+    /// The signer signs with keys in Vault or in hardware. Only where there is one.
+    pub const SIGNER: &str = "SignerReady";
     /// An organization's console serves. Only where it has one.
     pub const CONSOLE: &str = "ConsoleReady";
     /// The bundle of an external ordering service is valid.

@@ -26,6 +26,7 @@ use super::dereference::Found;
 use super::plan::Planned;
 use crate::apply::ApplyError;
 use crate::controllers::context::Context;
+use crate::controllers::key_service;
 use crate::controllers::snapshot::Snapshot;
 use crate::controllers::stores::find;
 
@@ -138,7 +139,9 @@ fn issue_admin(
     certificates: &Certificates,
 ) -> Option<SigningIdentity> {
     let now = context.now();
-    let ca = Ca::read(&secret.name_any(), secret.data.as_ref()?, now).ok()?;
+    let group = Group::Organization(member.name.clone());
+    let place = key_service::cached(context, &secret.namespace().unwrap_or_default(), &group);
+    let ca = Ca::read(&secret.name_any(), secret.data.as_ref()?, &place, now).ok()?;
     let [leaf, _] = pki::user_leaves("admin", Role::Admin, &member.name);
     let certificates = Certificates { duration: LIFETIME, ..*certificates };
     let fresh = pki::issue(&leaf, None, ca.issuer(), Reason::Missing, now, &certificates).ok()?;

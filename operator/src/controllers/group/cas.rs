@@ -19,14 +19,14 @@ use weft_objects::conditions::{Finding, kind};
 use weft_objects::group::{GroupSpec, Recorded};
 use weft_objects::identity::ca::decide;
 use weft_objects::identity::external::ExternalError;
-use weft_objects::identity::{Ca, CaError, CaPair, Decision, ExternalCas, Held, Origin};
+use weft_objects::identity::{Ca, CaError, CaPair, Decision, ExternalCas, Held, KeyPlace, Origin};
 use weft_objects::names::{annotation, component, key};
 use weft_objects::resources::labels;
 use weft_types::Timestamp;
 
 use super::error::GroupError;
 use super::secrets::Secrets;
-use super::{register, rollover, server};
+use super::{register, rollover, server, signer};
 use crate::controllers::context::Context;
 use crate::controllers::stores::find;
 use crate::events::Note;
@@ -46,6 +46,10 @@ pub struct Cas {
     pub held_up: Option<Finding>,
     /// Whether the CA server answers, if there is one.
     pub server: Option<Finding>,
+    /// Where new keys are created.
+    pub place: KeyPlace,
+    /// Whether the signer signs, if there is one.
+    pub signer: Option<Finding>,
     /// What was done, for Events.
     pub notes: Vec<Note>,
 }
@@ -78,17 +82,40 @@ impl Cas {
 pub async fn ensure(context: &Context, spec: &GroupSpec) -> Result<Cas, GroupError> {
     let published =
         find(&context.stores.config_maps, &spec.namespace, &spec.group.msp()).unwrap_or_default();
-    let bundle = published.data.clone().unwrap_or_default();
+    let msp_id = published.data.as_ref().and_then(|bundle| bundle.get(key::MSP_ID));
     // The API server refuses the change, but not a new object in place of a deleted one.
-    if let Some(was) = bundle.get(key::MSP_ID).filter(|was| *was != spec.msp_id.as_str()) {
+    if let Some(was) = msp_id.filter(|was| *was != spec.msp_id.as_str()) {
         return Err(GroupError::MspId { was: was.clone(), wanted: spec.msp_id.clone() });
     }
     if let Some(external) = &spec.ca.external {
         return read_external(context, spec, &external.bundle_ref.name, &published).await;
     }
+    let Some(service) = signer::ensure(context, spec).await? else {
+        return read_own(context, spec, &published, KeyPlace::default()).await;
+    };
+    let mut cas = match read_own(context, spec, &published, KeyPlace::at(service.clone())).await {
+        Err(error) if error.is_of_key_holder() => {
+            return Err(signer::unavailable(context, spec, report(&error)).await);
+        }
+        read => read?,
+    };
+    if let (Keys::Here(_, secrets), None) = (&cas.keys, &cas.signer) {
+        cas.signer = Some(signer::ask(context, spec, &service, secrets).await);
+    }
+    Ok(cas)
+}
+
+/// The CAs that the operator runs. `published` is their MSP.
+async fn read_own(
+    context: &Context,
+    spec: &GroupSpec,
+    published: &ConfigMap,
+    place: KeyPlace,
+) -> Result<Cas, GroupError> {
+    let bundle = published.data.clone().unwrap_or_default();
     let (secrets, now) = (Secrets { context, spec }, context.now());
     let mut reader =
-        Reader { secrets, bundle: &bundle, notes: Vec::new(), renewals: BTreeMap::new() };
+        Reader { secrets, place, bundle: &bundle, notes: Vec::new(), renewals: BTreeMap::new() };
     let mut rollover =
         rollover::read(secrets, published.annotations().get(annotation::ROLLOVER)).await?;
     let issuing = issuing(spec, rollover.as_ref(), published.annotations());
@@ -124,14 +151,16 @@ pub async fn ensure(context: &Context, spec: &GroupSpec) -> Result<Cas, GroupErr
     let mut lists = bundle::revocation_lists(&bundle).unwrap_or_default();
     lists.extend(kept_lists(context, spec).unwrap_or_default());
     let server = server::ask(context, spec, &pair, &mut lists).await;
-    let (register, pair) = register::settle(context, spec, &pair, &lists).await?;
+    let (register, (pair, unsigned)) = register::settle(context, spec, &pair, &lists).await?;
+    let signer = unsigned.map(|why| signer::away(format!("a revocation is not in force: {why}")));
     keep_lists(secrets, &pair.parts().revocation_lists).await?;
     let secrets = issuing.map(|source| source.secret);
     for use_ in RootUse::ALL {
         context.metrics.ca(spec, use_, &Vec::from_iter(pair.ca(use_).chain().iter()));
     }
     let keys = Keys::Here(Box::new(pair), secrets);
-    let cas = Cas { keys, recorded, register, rollover, held_up, server, notes: reader.notes };
+    let Reader { place, notes, .. } = reader;
+    let cas = Cas { keys, recorded, register, rollover, held_up, server, place, signer, notes };
     publish(context, spec, &cas).await?;
     Ok(cas)
 }
@@ -169,6 +198,8 @@ async fn read_external(
         rollover: None,
         held_up: None,
         server: None,
+        place: KeyPlace::default(),
+        signer: None,
         notes: Vec::new(),
     };
     publish(context, spec, &cas).await?;
@@ -256,6 +287,7 @@ fn issuing(
 
 struct Reader<'a> {
     secrets: Secrets<'a>,
+    place: KeyPlace,
     bundle: &'a BTreeMap<String, String>,
     notes: Vec<Note>,
     /// The fingerprints of renewed CAs, by the recorded ones.
@@ -293,7 +325,7 @@ impl Reader<'_> {
         };
         let name = format!("the {} of {}", use_.name(), secrets.spec.msp_id);
         let follows = source.follows.as_ref();
-        let decision = decide(&held, at)?;
+        let decision = decide(&held, &self.place, at)?;
         // A crash right after the CA was created leaves its request behind.
         if let Some(data) = &data {
             secrets.delete_request(&source.secret, data).await?;
@@ -312,7 +344,8 @@ impl Reader<'_> {
                 Ok(ca)
             }
             Decision::Make => {
-                let ca = secrets.make(use_, source.managed.unwrap_or_default(), follows).await?;
+                let generation = source.managed.unwrap_or_default();
+                let ca = secrets.make(use_, generation, follows, &self.place).await?;
                 self.notes.push(Note::normal("CaCreated", format!("created {name}")));
                 Ok(ca)
             }

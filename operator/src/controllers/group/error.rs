@@ -1,5 +1,9 @@
 //! Errors of a group's objects.
 
+use std::error::Error;
+
+use weft_crypto::{KeyError, SignError};
+use weft_objects::conditions::Finding;
 use weft_objects::group::NodeError;
 use weft_objects::identity::external::ExternalError;
 use weft_objects::identity::{CaError, IdentityError};
@@ -35,6 +39,9 @@ pub enum GroupError {
     /// A certificate cannot be issued.
     #[error(transparent)]
     Identity(#[from] IdentityError),
+    /// The signer cannot be used.
+    #[error("{}", .0.message)]
+    Signer(Finding),
     /// A registrar's secret cannot be drawn.
     #[error(transparent)]
     Random(#[from] weft_crypto::RandomError),
@@ -44,6 +51,17 @@ pub enum GroupError {
     /// An object cannot be read or written.
     #[error(transparent)]
     Apply(ApplyError),
+}
+
+impl GroupError {
+    /// Whether its cause is that the holder of a key did not create it, or did not sign.
+    pub(super) fn is_of_key_holder(&self) -> bool {
+        let first: &(dyn Error + 'static) = self;
+        std::iter::successors(Some(first), |error| (*error).source()).any(|cause| {
+            matches!(cause.downcast_ref(), Some(KeyError::Holder(_)))
+                || matches!(cause.downcast_ref(), Some(SignError::Holder(_)))
+        })
+    }
 }
 
 impl From<ApplyError> for GroupError {

@@ -11,7 +11,7 @@ use weft_model::pki::{Barred, Holding};
 use weft_model::{Certificates, pki, text};
 use weft_objects::group::{GroupSpec, Identity, Renewal, Wanted};
 use weft_objects::identity::turn::{Turn, takes_a_turn};
-use weft_objects::identity::{Ensured, Hold, Issued, SecretData, holding};
+use weft_objects::identity::{CaPair, Ensured, Hold, Issued, SecretData, holding};
 use weft_objects::names::{key, label};
 use weft_types::Timestamp;
 
@@ -59,13 +59,8 @@ pub async fn issue(
     let wanted: Vec<&Identity> = wanted.iter().filter(|one| barred(one).is_none()).collect();
     context.metrics.keep_certificates(spec, wanted.iter().map(|identity| identity.name.clone()));
     let mut is_taken = false;
-    let mut issuer = Issuer {
-        context,
-        spec,
-        keys: &cas.keys,
-        sources: Sources::new(context, spec),
-        written: Vec::new(),
-    };
+    let mut issuer =
+        Issuer { context, spec, cas, sources: Sources::new(context, spec), written: Vec::new() };
     for identity in wanted {
         let turn = match &spec.renewal {
             Renewal::ByTurn { unsettled, .. } if identity.is_node => Some(Turn {
@@ -107,7 +102,7 @@ fn user_of(identity: &Identity) -> Option<&str> {
 struct Issuer<'a> {
     context: &'a Context,
     spec: &'a GroupSpec,
-    keys: &'a Keys,
+    cas: &'a Cas,
     sources: Sources<'a>,
     /// The Secrets that got a certificate of the group's own CAs.
     written: Vec<Holding>,
@@ -122,7 +117,7 @@ impl Issuer<'_> {
         turn: Option<Turn>,
         found: &mut Identities,
     ) -> Result<bool, GroupError> {
-        let Issuer { context, spec, keys, .. } = *self;
+        let Issuer { context, spec, cas: Cas { keys, place, .. }, .. } = *self;
         let seen = find(&context.stores.secrets, &spec.namespace, &identity.name);
         let data = seen.as_deref().and_then(|secret| secret.data.as_ref());
         let is_news = |after: Option<&SecretData>| {
@@ -135,7 +130,11 @@ impl Issuer<'_> {
         let mut has_changed = false;
         let ensured = match keys {
             Keys::Here(cas, _) => {
-                let issue = |current: Option<&SecretData>| match (&identity.wanted, current, turn) {
+                let issue = |cas: &CaPair, current: Option<&SecretData>| match (
+                    &identity.wanted,
+                    current,
+                    turn,
+                ) {
                     (Wanted::Identity(leaves), Some(current), Some(turn))
                         if cas.awaits_new_keys(leaves, current) =>
                     {
@@ -145,11 +144,12 @@ impl Issuer<'_> {
                     }
                     _ => identity.wanted.ensure(cas, current, hold, context.now()),
                 };
-                let mut ensured = issue(data)?;
+                // It only tells whether anything is due, so its keys are not created at a signer.
+                let mut ensured = issue(cas, data)?;
                 if ensured.data.is_some() {
                     let live = read_live().await?;
                     let current = live.as_ref().and_then(|secret| secret.data.as_ref());
-                    ensured = issue(current)?;
+                    ensured = issue(&cas.clone().creating_keys(place.clone()), current)?;
                     has_changed = is_news(ensured.data.as_ref().or(current));
                     let held = ensured.data.as_ref().map(|data| holding(data, user_of(identity)));
                     self.write(identity, live, &mut ensured).await?;

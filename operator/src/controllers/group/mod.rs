@@ -26,6 +26,7 @@ pub mod rollover;
 pub mod routes;
 mod secrets;
 mod server;
+pub mod signer;
 pub mod status;
 pub mod sweep;
 

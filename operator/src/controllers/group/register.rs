@@ -6,6 +6,7 @@ use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use weft_crypto::Crl;
 use weft_model::pki::{self, Holding, Register};
+use weft_model::text::report;
 use weft_objects::group::GroupSpec;
 use weft_objects::identity::{CaError, CaPair, holding};
 use weft_objects::names::{Group, component, label};
@@ -32,13 +33,14 @@ pub struct Stored<'a> {
 }
 
 /// Records what the group's Secrets hold, and what its spec revokes. Returns the record, and the CAs
-/// with lists that follow it. `lists` are those that are known.
+/// with lists that follow it. `lists` are those that are known. If a signer is away, the CAs have those
+/// lists, and come with its error.
 pub(super) async fn settle(
     context: &Context,
     spec: &GroupSpec,
     pair: &CaPair,
     lists: &[Crl],
-) -> Result<(Register, CaPair), GroupError> {
+) -> Result<(Register, (CaPair, Option<String>)), GroupError> {
     let now = context.now();
     let group = spec.group.name();
     let held =
@@ -51,8 +53,13 @@ pub(super) async fn settle(
         register.follow(&signed);
         register.settle(&spec.users, &spec.ca.revoked, pair.parts().cas(), now);
         let revoked = [register.revocations(now), pki::on_purpose(&spec.ca.revoked)].concat();
-        // What a CA cannot revoke is not recorded, so that the edit can be taken back.
-        Ok(pair.clone().revoking_for(lists, &revoked, now)?)
+        let revoking = |revoked| pair.clone().revoking_for(lists, revoked, now);
+        match revoking(&revoked).map_err(GroupError::from) {
+            // It is recorded, so that no manifest takes it back before the signer has returned.
+            Err(error) if error.is_of_key_holder() => Ok((revoking(&[])?, Some(report(&error)))),
+            // What a CA cannot revoke is not recorded, so that the edit can be taken back.
+            revoking => Ok((revoking?, None)),
+        }
     };
     Stored::of(context, spec).change(settle).await
 }

@@ -6,7 +6,7 @@ use weft_api::IssuerRef;
 use weft_crypto::Certificate;
 use weft_model::pki::{self, CaSubject, Leaf, RootUse};
 use weft_objects::group::GroupSpec;
-use weft_objects::identity::{Ca, CaError, SecretData};
+use weft_objects::identity::{Ca, CaError, KeyPlace, SecretData};
 use weft_objects::names::{component, key};
 use weft_objects::resources::certificate_request::CertificateRequest;
 use weft_objects::resources::labels;
@@ -67,6 +67,7 @@ impl Secrets<'_> {
         use_: RootUse,
         generation: u32,
         follows: Option<&Certificate>,
+        place: &KeyPlace,
     ) -> Result<Ca, GroupError> {
         let (Self { context, spec }, now) = (self, self.context.now());
         let name = spec.group.ca_of(use_, generation);
@@ -76,16 +77,16 @@ impl Secrets<'_> {
             None => pki::ca_name(&spec.msp_id, use_, generation).into(),
         };
         let Some(issuer) = &spec.ca.issuer_ref else {
-            let made = Ca::make(subject, use_, &spec.certificates, now)?;
-            return Ok(Ca::read(&name, &self.create(&name, made.data).await?, now)?);
+            let made = Ca::make(&name, subject, use_, &spec.certificates, place, now)?;
+            return Ok(Ca::read(&name, &self.create(&name, made.data).await?, place, now)?);
         };
         let request = format!("{name}-request");
-        let signed = self.signed(&request, &subject, use_, issuer).await?;
+        let signed = self.signed(&request, &subject, use_, issuer, place).await?;
         let data = signed.map_err(|why| CaError::Unsigned { secret: name.clone(), why })?;
-        self.check(use_, &request, &Ca::read(&request, &data, context.now())?, follows)?;
+        self.check(use_, &request, &Ca::read(&request, &data, place, context.now())?, follows)?;
         let data = self.create(&name, data).await?;
         self.delete_request(&name, &data).await?;
-        Ok(Ca::read(&name, &data, context.now())?)
+        Ok(Ca::read(&name, &data, place, context.now())?)
     }
 
     /// Deletes the request of the CA in the Secret `name`, if it has a copy of that CA's key.
@@ -113,12 +114,14 @@ impl Secrets<'_> {
         subject: &CaSubject,
         use_: RootUse,
         issuer: &IssuerRef,
+        place: &KeyPlace,
     ) -> Result<Result<SecretData, String>, GroupError> {
         let spec = self.spec;
         let mut data = match self.read(name).await? {
             Some(data) => data,
             None => {
-                self.create(name, Ca::request(subject, use_.suite(&spec.certificates))?).await?
+                self.create(name, Ca::request(name, subject, use_, &spec.certificates, place)?)
+                    .await?
             }
         };
         let request = data.remove(key::CA_REQUEST).unwrap_or_default();

@@ -27,7 +27,7 @@ use super::endpoints::{self, Orderers};
 use super::error::ReconcileError;
 use super::group::apply::{Applied, apply};
 use super::group::objects::Objects;
-use super::group::{GroupError, cas, existing};
+use super::group::{GroupError, cas, existing, signer};
 use super::report::{self, Report};
 use super::snapshot::Snapshot;
 use super::volumes;
@@ -59,6 +59,7 @@ pub async fn reconcile(
     let mut refusals = Refusals::default();
     let context = &owners::share(context, object, &mut refusals).await?;
     kept::protect(context, &namespace, &name, &mut refusals).await?;
+    refusals.pass(signer::remove_orphans(context, &namespace, &name).await)?;
     let wrong_egress = egress::apply(context, object, &mut refusals).await?;
     let refused = wrong_egress.or(report::refusals(refusals)?);
     if let Some(finding) = report::problem(&snapshot.problems_of("LedgerNetwork", &name)) {

@@ -13,6 +13,7 @@ use super::delete;
 use crate::controllers::context::Context;
 use crate::controllers::group::apply::Applied;
 use crate::controllers::group::objects::Objects;
+use crate::controllers::group::signer::CHECK_INTERVAL;
 use crate::controllers::group::status as group;
 use crate::controllers::report::{self, Managed, Report, status_of};
 use crate::controllers::snapshot::Snapshot;
@@ -36,7 +37,8 @@ pub(super) fn report(
 ) -> Report<LedgerNetworkStatus> {
     let Objects { spec, cas, stage } = objects;
     let orderers = counted(stage.nodes.wanted as usize, "orderer");
-    let mut parts = vec![group::certificates(objects), group::nodes(objects)];
+    let mut parts = Vec::from_iter(cas.signer.clone());
+    parts.extend([group::certificates(objects), group::nodes(objects)]);
     parts.extend(progress(context, object, objects, waiting));
     parts.extend(cas.server.clone());
     let more = stage.routes.iter().cloned().chain(rollover).collect();
@@ -46,6 +48,7 @@ pub(super) fn report(
     // No watch shows what a CA server revokes.
     let calm =
         if whole.again == QUIET && cas.server.is_none() || spec.hibernated { QUIET } else { SOON };
+    let calm = if cas.signer.is_some() { calm.min(CHECK_INTERVAL) } else { calm };
     let removed = stage.removed.iter();
     let removed = removed.map(|name| Note::normal("OrdererRemoved", format!("removed {name}")));
     Report {

@@ -15,6 +15,7 @@ use weft_objects::resources::labels::selector_text;
 use crate::controllers::context::Context;
 use crate::controllers::group::apply::Applied;
 use crate::controllers::group::objects::Objects;
+use crate::controllers::group::signer::CHECK_INTERVAL;
 use crate::controllers::group::status as group;
 use crate::controllers::report::{self, Report, status_of};
 use crate::controllers::stores::find;
@@ -36,8 +37,8 @@ pub(super) fn report(
     others: Vec<Finding>,
 ) -> Report<OrganizationStatus> {
     let Objects { spec, cas, stage } = objects;
-    let parts: Vec<Finding> = [group::certificates(objects), group::nodes(objects)]
-        .into_iter()
+    let parts: Vec<Finding> = (cas.signer.clone().into_iter())
+        .chain([group::certificates(objects), group::nodes(objects)])
         .chain(group::progress(objects))
         .chain(cas.server.clone())
         .collect();
@@ -46,6 +47,7 @@ pub(super) fn report(
     // A hibernating organization resumes by an annotation, which is watched.
     // No watch shows what a CA server revokes.
     let calm = if all_well && cas.server.is_none() || spec.hibernated { QUIET } else { SOON };
+    let calm = if cas.signer.is_some() { calm.min(CHECK_INTERVAL) } else { calm };
     let renewal = report::until(context.now(), stage.identities.renew_at);
     let barred = stage.identities.barred.iter();
     let removed = stage.removed.iter();

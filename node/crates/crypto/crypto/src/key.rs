@@ -91,6 +91,14 @@ impl PrivateKey {
         Ok(Zeroizing::new(pem::encode(pem::PRIVATE_KEY, &self.to_pkcs8_der()?)))
     }
 
+    /// What is stored for the key: its holder's [reference](Signer::reference), or else PEM.
+    ///
+    /// # Errors
+    /// As [`Self::to_pkcs8_pem`].
+    pub fn to_stored(&self) -> Result<Zeroizing<String>, KeyError> {
+        self.inner.reference().map_or_else(|| self.to_pkcs8_pem(), Ok)
+    }
+
     /// The key as PKCS#8 DER (what TLS libraries take).
     ///
     /// # Errors
@@ -159,6 +167,10 @@ impl<S: Signer> Signer for Verified<S> {
     fn prove(&self, input: &[u8]) -> Result<(Digest, Vec<u8>), SignError> {
         let (_, proof) = self.holder.prove(input)?;
         Ok((self.public.random(input, &proof).map_err(other_key)?, proof))
+    }
+
+    fn reference(&self) -> Option<Zeroizing<String>> {
+        self.holder.reference()
     }
 }
 

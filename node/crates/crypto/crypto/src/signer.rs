@@ -39,6 +39,11 @@ pub trait Signer: Send + Sync {
     fn to_pkcs8(&self) -> Result<Zeroizing<Vec<u8>>, KeyError> {
         Err(KeyError::NotExportable)
     }
+
+    /// The text by which another process finds a key that cannot be exported. None by default.
+    fn reference(&self) -> Option<Zeroizing<String>> {
+        None
+    }
 }
 
 /// A key in memory, and its public key's bits in a SubjectPublicKeyInfo.
@@ -105,6 +110,9 @@ pub enum KeyError {
     /// The key is in a token or on another machine.
     #[error("failed to export a private key: it does not leave its holder")]
     NotExportable,
+    /// The token or machine that should hold the key cannot be used.
+    #[error("{0}")]
+    Holder(String),
 }
 
 /// A signature could not be made.

@@ -13,6 +13,7 @@
 //! process.
 
 pub mod pkcs8;
+pub mod reference;
 
 use std::io::Read as _;
 use std::num::NonZero;

@@ -31,8 +31,16 @@ pub enum KeystoreError {
     #[error("failed to log in with the PIN in {}; it is not tried again, lest the token lock itself", .0.display())]
     Pin(PathBuf),
     /// The certificates for the signer are unusable.
-    #[error("failed to set up TLS for a remote signer")]
+    #[error("failed to set up TLS for a remote signer or for Vault")]
     Tls(#[from] TlsError),
+    /// Vault did not answer, or refused.
+    #[error("failed to use Vault at {address}: {reason}")]
+    Vault {
+        /// Its URL.
+        address: String,
+        /// What happened.
+        reason: String,
+    },
     /// The signer did not answer, or refused.
     #[error("failed to use the signer at {address}: {reason}")]
     Remote {
@@ -54,6 +62,12 @@ impl From<cryptoki::error::Error> for KeystoreError {
 }
 
 impl From<KeystoreError> for SignError {
+    fn from(error: KeystoreError) -> Self {
+        Self::Holder(weft_base::report(&error))
+    }
+}
+
+impl From<KeystoreError> for KeyError {
     fn from(error: KeystoreError) -> Self {
         Self::Holder(weft_base::report(&error))
     }

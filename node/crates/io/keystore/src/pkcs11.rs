@@ -14,6 +14,7 @@ use parking_lot::Mutex;
 use weft_crypto::{Digest, KeyAlgorithm, PrivateKey, PublicKey, Scheme, SignError, Signer, Suite};
 use weft_encryption::{WrapError, WrappingKey};
 use weft_keyfile::read_secret;
+use weft_settings::SignerToken;
 use zeroize::Zeroizing;
 
 use crate::error::KeystoreError;
@@ -26,6 +27,17 @@ static MODULES: Mutex<BTreeMap<PathBuf, Pkcs11>> = Mutex::new(BTreeMap::new());
 static REFUSED: Mutex<BTreeSet<Digest>> = Mutex::new(BTreeSet::new());
 /// Bits of the tag of AES-GCM.
 const TAG_BITS: usize = 128;
+/// The object identifier of the curve P-256, DER.
+const P256: [u8; 10] = [0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07];
+/// Held from the search for a key until it is created: a token takes two keys with one label.
+static CREATING: Mutex<()> = Mutex::new(());
+
+/// What a session may do.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Access {
+    Read,
+    Write,
+}
 
 struct TokenKey {
     module: Pkcs11,
@@ -40,7 +52,37 @@ struct TokenKey {
 }
 
 pub(crate) fn open(uri: Uri<'_>) -> Result<PrivateKey, KeystoreError> {
-    let key = TokenKey::named(uri, ObjectClass::PRIVATE_KEY)?;
+    open_private(TokenKey::named(uri, ObjectClass::PRIVATE_KEY)?)
+}
+
+pub(crate) fn open_labelled(token: &SignerToken, label: &str) -> Result<PrivateKey, KeystoreError> {
+    open_private(TokenKey::labelled(token, label)?)
+}
+
+/// Generates a key of P-256 that cannot leave the token, unless a key has this label.
+pub(crate) fn create(token: &SignerToken, label: &str) -> Result<(), KeystoreError> {
+    let key = TokenKey::labelled(token, label)?;
+    let _creating = CREATING.lock();
+    let session = key.log_in(Access::Write)?;
+    if !session.find_objects(&key.name)?.is_empty() {
+        return Ok(());
+    }
+    // Tools pair the two halves by their id.
+    let id = Attribute::Id(weft_crypto::sha256(label.as_bytes())[..20].to_vec());
+    let both = [&key.name[..], &[id, Attribute::Token(true)]].concat();
+    let public = [Attribute::EcParams(P256.to_vec()), Attribute::Verify(true)];
+    let private = [
+        Attribute::Private(true),
+        Attribute::Sensitive(true),
+        Attribute::Extractable(false),
+        Attribute::Sign(true),
+    ];
+    let (public, private) = ([&both[..], &public].concat(), [&both[..], &private].concat());
+    session.generate_key_pair(&Mechanism::EccKeyPairGen, &public, &private)?;
+    Ok(())
+}
+
+fn open_private(key: TokenKey) -> Result<PrivateKey, KeystoreError> {
     let (session, private) = key.connect()?;
     let public = key.public_key(&session)?;
     if public.algorithm() == KeyAlgorithm::Sm2 {
@@ -79,8 +121,25 @@ impl TokenKey {
         Ok(Self { module: module(&path)?, token, name, class, pin, idle: Mutex::default() })
     }
 
-    /// A new session. The token may be in another slot than before, and have another PIN.
+    fn labelled(token: &SignerToken, label: &str) -> Result<Self, KeystoreError> {
+        Ok(Self {
+            module: module(&token.module)?,
+            token: token.token.clone(),
+            name: vec![Attribute::Label(label.into())],
+            class: ObjectClass::PRIVATE_KEY,
+            pin: token.pin_file.clone(),
+            idle: Mutex::default(),
+        })
+    }
+
     fn connect(&self) -> Result<(Session, ObjectHandle), KeystoreError> {
+        let session = self.log_in(Access::Read)?;
+        let key = self.find(&session, self.class)?;
+        Ok((session, key))
+    }
+
+    /// A new session. The token may be in another slot than before, and have another PIN.
+    fn log_in(&self, access: Access) -> Result<Session, KeystoreError> {
         let mut refused = REFUSED.lock();
         match self.module.initialize(CInitializeArgs::new(CInitializeFlags::OS_LOCKING_OK)) {
             Ok(()) | Err(Error::Pkcs11(RvError::CryptokiAlreadyInitialized, _)) => {}
@@ -92,10 +151,12 @@ impl TokenKey {
         let slot = self.module.get_slots_with_token()?.into_iter().find(has_it);
         let missing = || KeystoreError::Token(format!("there is no token {:?}", self.token));
         let slot = slot.ok_or_else(missing)?;
-        let session = match self.module.open_ro_session(slot) {
+        let session = match (access == Access::Read).then(|| self.module.open_ro_session(slot)) {
             // AWS CloudHSM's client 5 has no read-only sessions.
-            Err(Error::Pkcs11(RvError::FunctionFailed, _)) => self.module.open_rw_session(slot)?,
-            other => other?,
+            None | Some(Err(Error::Pkcs11(RvError::FunctionFailed, _))) => {
+                self.module.open_rw_session(slot)?
+            }
+            Some(read_only) => read_only?,
         };
 
         let pin = read_secret(&self.pin)?;
@@ -112,8 +173,7 @@ impl TokenKey {
             }
             Err(error) => return Err(error.into()),
         }
-        let key = self.find(&session, self.class)?;
-        Ok((session, key))
+        Ok(session)
     }
 
     fn find(&self, session: &Session, class: ObjectClass) -> Result<ObjectHandle, KeystoreError> {

@@ -53,4 +53,4 @@ pub use shared::{
     Backup, ClientAuth, Keepalive, Limits, LogFile, LogFormat, Logging, Msp, Operations,
     OperationsTls, Storage, Tls,
 };
-pub use signer::{SignerKey, SignerSettings};
+pub use signer::{SignerKey, SignerSettings, SignerToken, SignerVault};

@@ -222,27 +222,22 @@ impl From<CertificateAuthority> for CaChain {
 
 impl CaChain {
     /// Reads a CA from PEM texts: the issuing certificate, followed by those above it up to a root,
-    /// which may also be among `roots`; and its key.
+    /// which may also be among `roots`; and its key as it was read.
     ///
     /// # Errors
     /// [`CaFault`] when it cannot issue now.
     pub fn read(
         certificates: &str,
         roots: &str,
-        key: &str,
+        key: Result<PrivateKey, KeyError>,
         now: Timestamp,
     ) -> Result<CaChain, CaFault> {
         // A certificate names the algorithm of a key that cannot be read.
         parse(certificates)?;
-        Self::with_key(
-            certificates,
-            roots,
-            PrivateKey::from_pkcs8_pem(key).map_err(CaFault::Key)?,
-            now,
-        )
+        Self::with_key(certificates, roots, key.map_err(CaFault::Key)?, now)
     }
 
-    /// The same with a key that may be held elsewhere.
+    /// The same with a key at hand.
     ///
     /// # Errors
     /// [`CaFault`] when it cannot issue now.

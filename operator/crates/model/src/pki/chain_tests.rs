@@ -53,7 +53,8 @@ impl Openssl {
 
     fn read(&self, names: &[&str]) -> Result<CaChain, CaFault> {
         let chain: String = names.iter().map(|name| self.text(&format!("{name}.pem"))).collect();
-        CaChain::read(&chain, "", &self.text(&format!("{}.key", names[0])), now())
+        let key = PrivateKey::from_pkcs8_pem(&self.text(&format!("{}.key", names[0])));
+        CaChain::read(&chain, "", key, now())
     }
 
     /// What is wrong with a CA and those above it for one use.

@@ -63,6 +63,9 @@ impl Checker {
                 "must be set, unless the kind is Manual",
             );
         }
+        if let Some(signer) = &spec.signer {
+            self.signer(object, &format!("{field}.signer"), signer, crypto);
+        }
         if let Some(external) = &spec.external {
             self.external_ca(object, &format!("{field}.external"), external);
             if *spec != (CaSpec { external: spec.external.clone(), ..CaSpec::default() }) {

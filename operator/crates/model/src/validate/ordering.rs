@@ -72,6 +72,7 @@ impl Checker {
         if ordering.kafka.as_ref().is_some_and(|kafka| kafka.plaintext) {
             node.config.insert(KAFKA_PLAINTEXT.to_owned(), true.to_string());
         }
+        self.orderers_at_signer(object, ordering);
         Some(Ordering {
             msp_id: msp_id?,
             consensus: consensus?,

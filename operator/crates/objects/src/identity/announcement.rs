@@ -22,7 +22,7 @@ pub(super) fn announce<'a>(
     data.retain(|name, _| !name.starts_with(key::NEXT));
     for (usage, pair) in next {
         let subject = pair.certificate.subject_text().to_owned();
-        let key = pair.key.to_pkcs8_pem();
+        let key = pair.key.to_stored();
         let key =
             key.map_err(|source| IdentityError::WriteKey { subject, which: usage, source })?;
         let (certificate_name, key_name) = names(usage);

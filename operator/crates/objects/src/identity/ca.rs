@@ -6,13 +6,13 @@ use std::fmt;
 
 pub use error::CaError;
 use k8s_openapi::ByteString;
-use weft_crypto::{Certificate, CertificateAuthority, Csr, Suite};
+use weft_crypto::{Certificate, CertificateAuthority, Csr};
 use weft_model::Certificates;
 use weft_model::pki::renewal::handover;
 use weft_model::pki::{self, CaChain, CaSubject, IssueError, RootUse};
 use weft_types::Timestamp;
 
-use super::{SecretData, text};
+use super::{KeyPlace, SecretData, text};
 use crate::names::key;
 
 /// How many certificates from before renewals stay in an MSP, so that frequent renewals of one
@@ -94,10 +94,10 @@ impl fmt::Debug for Made {
 ///
 /// # Errors
 /// [`CaError`] when it is gone, altered, or cannot be used now.
-pub fn decide(held: &Held<'_>, now: Timestamp) -> Result<Decision, CaError> {
+pub fn decide(held: &Held<'_>, place: &KeyPlace, now: Timestamp) -> Result<Decision, CaError> {
     let secret = || held.secret.to_owned();
     let Some(data) = held.data else { return absent(held) };
-    let ca = Ca::read(held.secret, data, now)?.remember(held.published, now);
+    let ca = Ca::read(held.secret, data, place, now)?.remember(held.published, now);
     let Some(expected) = held.recorded else { return Ok(Decision::Adopt(ca)) };
     let found = ca.fingerprint();
     if found == expected {
@@ -119,20 +119,23 @@ fn absent(held: &Held<'_>) -> Result<Decision, CaError> {
 }
 
 impl Ca {
-    /// Makes a managed root.
+    /// Makes a managed root for the Secret `secret`.
     ///
     /// # Errors
     /// [`CaError::Make`].
     pub fn make(
+        secret: &str,
         subject: impl Into<CaSubject>,
         use_: RootUse,
         certificates: &Certificates,
+        place: &KeyPlace,
         now: Timestamp,
     ) -> Result<Made, CaError> {
         let subject = subject.into();
         let failed = |source| CaError::Make { name: subject.to_string(), source };
-        let chain = pki::make_root(subject.clone(), use_, now, certificates).map_err(failed)?;
-        let pem = chain.issuer().key().to_pkcs8_pem().map_err(IssueError::Key).map_err(failed)?;
+        let key = place.new_key(secret, use_.suite(certificates)).map_err(failed)?;
+        let chain = pki::root_for(key, &subject, now, certificates).map_err(failed)?;
+        let pem = chain.issuer().key().to_stored().map_err(IssueError::Key).map_err(failed)?;
         let data = SecretData::from([
             (key::CA_CERT.to_owned(), ByteString(chain.certificate().pem().into_bytes())),
             (key::CA_KEY.to_owned(), ByteString(pem.as_bytes().to_vec())),
@@ -145,10 +148,16 @@ impl Ca {
     ///
     /// # Errors
     /// [`CaError::Make`].
-    pub fn request(subject: &CaSubject, suite: Suite) -> Result<SecretData, CaError> {
+    pub fn request(
+        secret: &str,
+        subject: &CaSubject,
+        use_: RootUse,
+        certificates: &Certificates,
+        place: &KeyPlace,
+    ) -> Result<SecretData, CaError> {
         let failed = |source| CaError::Make { name: subject.to_string(), source };
-        let private = pki::new_key(suite).map_err(failed)?;
-        let pem = private.to_pkcs8_pem().map_err(IssueError::Key).map_err(failed)?;
+        let private = place.new_key(secret, use_.suite(certificates)).map_err(failed)?;
+        let pem = private.to_stored().map_err(IssueError::Key).map_err(failed)?;
         let request = subject.to_der().and_then(|subject| {
             Csr::create_as(&private, &subject, &[]).map_err(weft_crypto::CaError::Request)
         });
@@ -164,7 +173,12 @@ impl Ca {
     ///
     /// # Errors
     /// [`CaError`] names the Secret and what is wrong.
-    pub fn read(secret: &str, data: &SecretData, now: Timestamp) -> Result<Ca, CaError> {
+    pub fn read(
+        secret: &str,
+        data: &SecretData,
+        place: &KeyPlace,
+        now: Timestamp,
+    ) -> Result<Ca, CaError> {
         let part = |key| {
             let missing = || CaError::NoKey { secret: secret.to_owned(), key };
             let value = data.get(key).filter(|value| !value.0.is_empty()).ok_or_else(missing)?;
@@ -172,7 +186,7 @@ impl Ca {
                 .map_err(|_| CaError::NotText { secret: secret.to_owned(), key })
         };
         let roots = text(data, key::CA_ROOT).unwrap_or_default();
-        let chain = CaChain::read(part(key::CA_CERT)?, roots, part(key::CA_KEY)?, now)
+        let chain = CaChain::read(part(key::CA_CERT)?, roots, place.read(part(key::CA_KEY)?), now)
             .map_err(|source| CaError::Unusable { secret: secret.to_owned(), source })?;
         Ok(Ca { chain, earlier: Vec::new() })
     }

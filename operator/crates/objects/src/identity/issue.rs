@@ -8,7 +8,7 @@ use weft_types::Timestamp;
 use super::error::IdentityError;
 use super::pair::CaPair;
 use super::stored::{self, Ensured, Half, Issued, names, read_certificate};
-use super::{SecretData, text};
+use super::{KeyPlace, SecretData, text};
 
 /// Which renewals have to wait. A missing or revoked certificate is always replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -155,12 +155,9 @@ impl CaPair {
         let (subject, which) = (leaf.common_name.clone(), leaf.usage);
         let ca = self.ca(leaf.root()).issuer();
         let is_new = key.is_none();
-        let Fresh { certificate, key, reason } =
-            pki::issue(leaf, key, ca, reason, now, self.certificates()).map_err(|source| {
-                IdentityError::Issue { subject: subject.clone(), which, source }
-            })?;
+        let Fresh { certificate, key, reason } = self.fresh(leaf, key, reason, now)?;
         let key = if is_new {
-            let pem = key.to_pkcs8_pem().map_err(|source| IdentityError::WriteKey {
+            let pem = key.to_stored().map_err(|source| IdentityError::WriteKey {
                 subject: subject.clone(),
                 which,
                 source,
@@ -182,6 +179,25 @@ impl CaPair {
         })
     }
 
+    /// A certificate for `key`, or else for a new one.
+    pub(super) fn fresh(
+        &self,
+        leaf: &Leaf,
+        key: Option<PrivateKey>,
+        reason: Reason,
+        now: Timestamp,
+    ) -> Result<Fresh, IdentityError> {
+        let ca = self.ca(leaf.root()).issuer();
+        let new_key = || self.place.new_key_for(leaf, leaf.key_suite(ca.certificate()));
+        key.map_or_else(new_key, Ok)
+            .and_then(|key| pki::issue(leaf, Some(key), ca, reason, now, self.certificates()))
+            .map_err(|source| IdentityError::Issue {
+                subject: leaf.common_name.clone(),
+                which: leaf.usage,
+                source,
+            })
+    }
+
     /// The certificates between a TLS certificate and its root, PEM.
     pub(super) fn sent(&self, usage: LeafUsage) -> String {
         let sent = self.tls().chain().below_root().filter(|_| usage == LeafUsage::Tls);
@@ -189,7 +205,7 @@ impl CaPair {
     }
 }
 
-/// `None` when there is none.
+/// `None` when there is none. A key at a signer does not sign.
 pub(super) fn read_key(
     leaf: &Leaf,
     key: &'static str,
@@ -201,7 +217,7 @@ pub(super) fn read_key(
     }
     let pem =
         text(current, key).ok_or_else(|| IdentityError::NotText { subject: subject(), key })?;
-    PrivateKey::from_pkcs8_pem(pem).map(Some).map_err(|source| IdentityError::Key {
+    KeyPlace::default().read(pem).map(Some).map_err(|source| IdentityError::Key {
         subject: subject(),
         key,
         source,

@@ -2,7 +2,7 @@
 
 use k8s_openapi::ByteString;
 use weft_model::pki::external::{ExternalMsp, KeyPair};
-use weft_model::pki::{self, Fresh, Leaf, Reason};
+use weft_model::pki::{Fresh, Leaf, Reason};
 use weft_types::Timestamp;
 
 use super::SecretData;
@@ -36,22 +36,20 @@ impl CaPair {
         turn: Turn,
         now: Timestamp,
     ) -> Result<Ensured, IdentityError> {
-        let mut obtained = Vec::new();
-        for leaf in leaves {
-            let stored = stored_pair(leaf, current)?;
-            if stored.is_some_and(|pair| self.has_leaked(leaf.root(), Some(&pair.certificate))) {
-                obtained.push(self.with_new_key(leaf, now)?);
-            }
-        }
         let msp = ExternalMsp::new(self.definition()).map_err(IdentityError::Turn)?;
-        let change = turn.next(&msp, leaves, current, obtained, now)?;
+        let mut change = turn.next(&msp, leaves, current, Vec::new(), now)?;
+        // A signer keeps each key that it creates, so none is created before its turn.
+        if turn.is_free && change.used.is_empty() && change.announced.is_empty() {
+            let obtained = self.successors(leaves, current, now)?;
+            change = turn.next(&msp, leaves, current, obtained, now)?;
+        }
         let mut data = current.clone();
         let mut issued = Vec::new();
         for Obtained { usage: which, pair, .. } in change.used {
             let subject = pair.certificate.subject_cn().unwrap_or_default().to_owned();
             let failed =
                 |source| IdentityError::WriteKey { subject: subject.clone(), which, source };
-            let key = pair.key.to_pkcs8_pem().map_err(failed)?.as_bytes().to_vec();
+            let key = pair.key.to_stored().map_err(failed)?.as_bytes().to_vec();
             let chain = pair.certificate.pem() + &self.sent(which);
             let (certificate_name, key_name) = names(which);
             data.insert(certificate_name.to_owned(), ByteString(chain.into()));
@@ -66,17 +64,23 @@ impl CaPair {
         Ok(ensured)
     }
 
-    fn with_new_key(&self, leaf: &Leaf, now: Timestamp) -> Result<Obtained, IdentityError> {
-        let usage = leaf.usage;
-        let ca = self.ca(leaf.root()).issuer();
-        let Fresh { certificate, key, reason } =
-            pki::issue(leaf, None, ca, Reason::Leaked, now, self.certificates()).map_err(
-                |source| IdentityError::Issue {
-                    subject: leaf.common_name.clone(),
-                    which: usage,
-                    source,
-                },
-            )?;
-        Ok(Obtained { usage, pair: KeyPair { certificate, key }, reason })
+    /// New certificates and keys in place of the leaked ones.
+    fn successors(
+        &self,
+        leaves: &[Leaf; 2],
+        current: &SecretData,
+        now: Timestamp,
+    ) -> Result<Vec<Obtained>, IdentityError> {
+        let mut obtained = Vec::new();
+        for leaf in leaves {
+            let stored = stored_pair(leaf, current)?;
+            if stored.is_some_and(|pair| self.has_leaked(leaf.root(), Some(&pair.certificate))) {
+                let Fresh { certificate, key, reason } =
+                    self.fresh(leaf, None, Reason::Leaked, now)?;
+                let pair = KeyPair { certificate, key };
+                obtained.push(Obtained { usage: leaf.usage, pair, reason });
+            }
+        }
+        Ok(obtained)
     }
 }

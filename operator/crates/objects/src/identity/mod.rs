@@ -1,4 +1,5 @@
-//! What goes into the Secrets and ConfigMaps of CAs, nodes and users. Pure.
+//! What goes into the Secrets and ConfigMaps of CAs, nodes and users. Pure, except that a
+//! [signer](KeyService) may hold the keys.
 //!
 //! [`ca`] reads, checks and makes the two CAs of a group; [`issue`] issues what its nodes and users
 //! need. [`external`] takes the place of both where others run the CAs.
@@ -22,7 +23,9 @@ pub mod external;
 pub mod issue;
 mod leak;
 mod pair;
+mod place;
 mod record;
+mod signer_ca;
 mod stored;
 pub mod turn;
 
@@ -40,7 +43,9 @@ pub use error::IdentityError;
 pub use external::ExternalCas;
 pub use issue::Hold;
 pub use pair::CaPair;
+pub use place::{KeyPlace, KeyService};
 pub use record::{holding, register};
+pub use signer_ca::SignerCa;
 pub use stored::{Ensured, Issued};
 
 use crate::names::key;

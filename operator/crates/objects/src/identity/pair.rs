@@ -10,6 +10,7 @@ use weft_types::{MspId, Timestamp};
 
 use super::ca::Ca;
 use super::error::IdentityError;
+use super::place::KeyPlace;
 
 /// The two CAs of a group, which make up an MSP.
 #[derive(Clone, Debug)]
@@ -22,6 +23,8 @@ pub struct CaPair {
     beside: Vec<Ca>,
     /// The last roll-over.
     rollover: Option<Rollover>,
+    /// Where the new keys of its leaves are created.
+    pub(super) place: KeyPlace,
     parts: FolderParts,
     definition: FabricMspConfig,
 }
@@ -51,6 +54,7 @@ impl CaPair {
             certificates,
             beside: Vec::new(),
             rollover: None,
+            place: KeyPlace::default(),
             parts,
             definition,
         })
@@ -60,6 +64,12 @@ impl CaPair {
     #[must_use]
     pub fn after(self, rollover: Option<Rollover>) -> CaPair {
         CaPair { rollover, ..self }
+    }
+
+    /// The same, which creates new keys in this place. A signer keeps each of them for good.
+    #[must_use]
+    pub fn creating_keys(self, place: KeyPlace) -> CaPair {
+        CaPair { place, ..self }
     }
 
     /// As [`Rollover::has_leaked`].

@@ -191,7 +191,7 @@ mod tests {
             image: "weft-node",
             ports: &[("grpc", 7051)],
             resources: limited_to("1Gi"),
-            awaits_copy: false,
+            store: Some(crate::resources::pod::Store { awaits_copy: false }),
             identity: Volume { secret: Some(Default::default()), ..Volume::default() },
             more: Vec::new(),
         };

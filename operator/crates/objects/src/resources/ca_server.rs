@@ -5,8 +5,8 @@ use std::path::Path;
 
 use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec};
 use k8s_openapi::api::core::v1::{
-    ConfigMap, EnvVar, KeyToPath, PersistentVolumeClaim, PodSpec, PodTemplateSpec,
-    ProjectedVolumeSource, SecretProjection, Service, ServiceSpec, Volume, VolumeProjection,
+    ConfigMap, EnvVar, PersistentVolumeClaim, PodSpec, PodTemplateSpec, Service, ServiceSpec,
+    Volume,
 };
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
@@ -22,7 +22,7 @@ use super::group::NodeGroup;
 use super::labels::{self, Labels};
 use super::mark::marked;
 use super::network_policy::{allow, copies, ingress, open, operations};
-use super::pod::{self, KEY_MODE, Program};
+use super::pod::{self, Program, Store};
 use super::ports::port_name;
 use super::{ResourceError, meta, node, options, selector, service_port};
 use crate::identity::CaPair;
@@ -141,7 +141,7 @@ impl CaServer<'_> {
             image: self.node.image.as_deref().unwrap_or(image),
             ports: &PORTS,
             resources: self.spec.resources.clone().unwrap_or_else(|| pod::limited_to("512Mi")),
-            awaits_copy: self.mark.is_some(),
+            store: Some(Store { awaits_copy: self.mark.is_some() }),
             identity: self.keys(),
             more: Vec::new(),
         };
@@ -187,26 +187,8 @@ impl CaServer<'_> {
     }
 
     fn keys(&self) -> Volume {
-        let source = |name: String, key: &str, path: &str| {
-            let items = Some(vec![KeyToPath {
-                key: key.to_owned(),
-                path: path.to_owned(),
-                ..KeyToPath::default()
-            }]);
-            VolumeProjection {
-                secret: Some(SecretProjection { name, items, optional: None }),
-                ..VolumeProjection::default()
-            }
-        };
         let cas = self.secrets.iter().zip(RootUse::ALL);
-        let mut sources: Vec<_> =
-            cas.map(|(name, use_)| source(name.clone(), key::CA_KEY, use_.label())).collect();
-        sources.push(source(self.group.group.ca_server(), key::PASSWORD, key::PASSWORD));
-        let projected = ProjectedVolumeSource {
-            default_mode: Some(KEY_MODE),
-            sources: Some(sources),
-            ..Default::default()
-        };
-        Volume { projected: Some(projected), ..Volume::default() }
+        let cas = cas.map(|(name, use_)| (name.clone(), key::CA_KEY, use_.label()));
+        pod::secret_files(cas.chain([(self.group.group.ca_server(), key::PASSWORD, key::PASSWORD)]))
     }
 }

@@ -22,6 +22,7 @@
 //! | [`tls_end`] | the container that ends the peers' TLS in that program's pods |
 //! | [`package`] | Deployment and NetworkPolicy that build and run a package for a peer |
 //! | [`ca_server`] | all objects of a group's CA server |
+//! | [`signer`] | all objects of a group's signer |
 //! | [`console`] | all objects of an organization's console |
 //! | [`certificate_request`] | what asks cert-manager to sign a CA |
 //! | [`genesis`] | genesis block of a channel (ConfigMap) |
@@ -52,6 +53,7 @@ mod ports;
 pub mod restricted;
 pub mod route;
 pub mod security;
+pub mod signer;
 pub mod tls_end;
 mod verbatim;
 

@@ -114,7 +114,7 @@ pub(super) fn operations() -> Vec<NetworkPolicyPeer> {
 }
 
 /// The operator, in whichever namespace it runs.
-fn operator() -> NetworkPolicyPeer {
+pub(super) fn operator() -> NetworkPolicyPeer {
     anywhere(selector(one(label::NAME, MANAGER)))
 }
 

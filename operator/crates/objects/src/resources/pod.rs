@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use k8s_openapi::api::core::v1::{
     Affinity, ConfigMapVolumeSource, Container, ContainerPort, EnvVar, HTTPGetAction, KeyToPath,
     PersistentVolumeClaimVolumeSource, PodAffinityTerm, PodAntiAffinity, PodSpec, PodTemplateSpec,
-    Probe, ResourceRequirements, SecretVolumeSource, Volume, VolumeMount, WeightedPodAffinityTerm,
+    Probe, ProjectedVolumeSource, ResourceRequirements, SecretProjection, SecretVolumeSource,
+    Volume, VolumeMount, VolumeProjection, WeightedPodAffinityTerm,
 };
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -119,7 +120,7 @@ fn spec(node: &Node, options: &RunOptions) -> PodSpec {
         image: node.spec.image.as_ref().unwrap_or(&options.image),
         ports: &port_numbers(node.kind),
         resources: resources(node),
-        awaits_copy: options.awaits_copy,
+        store: Some(Store { awaits_copy: options.awaits_copy }),
         identity: Volume { secret: Some(secret), ..Volume::default() },
         more: ordering.into_iter().chain(credentials).chain(archive(node)).collect(),
     };
@@ -158,11 +159,17 @@ pub(super) struct Program<'a> {
     pub image: &'a str,
     pub ports: &'a [(&'a str, u16)],
     pub resources: ResourceRequirements,
-    pub awaits_copy: bool,
+    pub store: Option<Store>,
     /// Its keys, at [`path::IDENTITY`].
     pub identity: Volume,
     /// Name, path and source of other volumes.
     pub more: Vec<(&'a str, &'a str, Volume)>,
+}
+
+/// The data of a program: it is on a volume, and backups copy it.
+#[derive(Clone, Copy)]
+pub(super) struct Store {
+    pub awaits_copy: bool,
 }
 
 impl Program<'_> {
@@ -172,13 +179,11 @@ impl Program<'_> {
         let volumes = [
             (SETTINGS, path::SETTINGS, config_map(self.name.to_owned())),
             (IDENTITY, path::IDENTITY, self.identity),
-            (
-                DATA,
-                path::DATA,
-                Volume { persistent_volume_claim: Some(claim), ..Volume::default() },
-            ),
         ];
-        let (volumes, mounts) = volumes.into_iter().chain(self.more).map(mounted).unzip();
+        let data = Volume { persistent_volume_claim: Some(claim), ..Volume::default() };
+        let data = self.store.map(|_| (DATA, path::DATA, data));
+        let (volumes, mounts) =
+            volumes.into_iter().chain(data).chain(self.more).map(mounted).unzip();
         let settings = format!("{}/{}", path::SETTINGS, key::SETTINGS);
         let container = Container {
             name: CONTAINER.to_owned(),
@@ -188,10 +193,10 @@ impl Program<'_> {
             ports: Some(
                 self.ports.iter().map(|(name, port)| container_port(name, *port)).collect(),
             ),
-            env: Some(copies(self.awaits_copy)),
+            env: self.store.map(|store| copies(store.awaits_copy)),
             resources: Some(self.resources),
             security_context: Some(security::container()),
-            startup_probe: Some(startup(self.awaits_copy)),
+            startup_probe: Some(startup(self.store.is_some_and(|store| store.awaits_copy))),
             readiness_probe: Some(readiness()),
             liveness_probe: Some(liveness()),
             termination_message_policy: Some(LAST_WORDS.to_owned()),
@@ -323,6 +328,23 @@ fn probe(path: &str) -> Probe {
 pub(super) fn config_map(name: String) -> Volume {
     let source = ConfigMapVolumeSource { name, ..ConfigMapVolumeSource::default() };
     Volume { config_map: Some(source), ..Volume::default() }
+}
+
+/// A volume with single keys of Secrets, each as the Secret, its key and the file's name.
+pub(super) fn secret_files<'a>(
+    files: impl IntoIterator<Item = (String, &'a str, &'a str)>,
+) -> Volume {
+    let source = |(name, key, path): (String, &str, &str)| {
+        let item = KeyToPath { key: key.to_owned(), path: path.to_owned(), ..KeyToPath::default() };
+        let secret = SecretProjection { name, items: Some(vec![item]), optional: None };
+        VolumeProjection { secret: Some(secret), ..VolumeProjection::default() }
+    };
+    let projected = ProjectedVolumeSource {
+        default_mode: Some(KEY_MODE),
+        sources: Some(files.into_iter().map(source).collect()),
+        ..ProjectedVolumeSource::default()
+    };
+    Volume { projected: Some(projected), ..Volume::default() }
 }
 
 pub(super) fn mounted((name, path, source): (&str, &str, Volume)) -> (Volume, VolumeMount) {

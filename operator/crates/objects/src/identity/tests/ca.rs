@@ -1,11 +1,10 @@
-use super::super::ca::{CaError, Decision, decide};
 use super::*;
 use weft_model::pki::CaFault;
 
 type Check = fn(&CaError) -> bool;
 
 fn failure(data: &SecretData, now: Timestamp) -> CaError {
-    Ca::read("org1-ca", data, now).unwrap_err()
+    Ca::read("org1-ca", data, &KeyPlace::default(), now).unwrap_err()
 }
 
 /// What is wrong with a CA that was read.
@@ -37,8 +36,15 @@ fn a_managed_ca_is_made_once_and_a_users_own_is_awaited() {
 
 #[test]
 fn what_is_made_is_adopted_and_then_known_again() {
-    let made =
-        Ca::make(name_of(RootUse::Identity), RootUse::Identity, &certificates(), NOW).unwrap();
+    let made = Ca::make(
+        "ca",
+        name_of(RootUse::Identity),
+        RootUse::Identity,
+        &certificates(),
+        &KeyPlace::default(),
+        NOW,
+    )
+    .unwrap();
     let fingerprint = made.ca.fingerprint();
     assert_eq!(fingerprint.len(), 64);
     let Ok(Decision::Adopt(ca)) = decide(&held(&made.data), NOW) else { panic!() };
@@ -160,13 +166,13 @@ fn a_chain_is_read_up_to_its_root_wherever_that_stands() {
     let mut split = secret(&[&issuer, &middle]);
     split.insert("ca.crt".to_owned(), value(&pem_of(&[&top])));
     for data in [&whole, &split] {
-        let ca = Ca::read("org1-ca", data, NOW).unwrap();
+        let ca = Ca::read("org1-ca", data, &KeyPlace::default(), NOW).unwrap();
         assert!(ca.chain().below_root().next().is_some());
         assert_eq!(ca.roots(), [top.certificate().clone()]);
         let below = [issuer.certificate().clone(), middle.certificate().clone()];
         assert_eq!(ca.intermediates(), below);
     }
-    let alone = Ca::read("org1-ca", &secret(&[&top]), NOW).unwrap();
+    let alone = Ca::read("org1-ca", &secret(&[&top]), &KeyPlace::default(), NOW).unwrap();
     assert!(alone.intermediates().is_empty());
 }
 
@@ -207,7 +213,7 @@ fn what_is_wrong_with_a_secret_is_reported() {
         (with(key::CA_CERT, stray.as_bytes()), |e| matches!(fault(e), CaFault::Unsigned { .. })),
         (secret(&[&issuer]), |e| matches!(fault(e), CaFault::NoRoot { .. })),
     ];
-    assert!(Ca::read("org1-ca", &good, NOW).is_ok());
+    assert!(Ca::read("org1-ca", &good, &KeyPlace::default(), NOW).is_ok());
     for (index, (data, is_expected)) in cases.iter().enumerate() {
         let error = failure(data, NOW);
         assert!(is_expected(&error), "case {index}: {error:?}");
@@ -222,7 +228,7 @@ fn an_ca_issues_only_within_its_time() {
     let early = failure(&data, NOW.saturating_sub(Duration::from_secs(1)));
     assert!(matches!(fault(&early), CaFault::NotYetValid { .. }) && early.is_waiting());
     let last = NOW.saturating_add(days(3650));
-    assert!(Ca::read("org1-ca", &data, last).is_ok());
+    assert!(Ca::read("org1-ca", &data, &KeyPlace::default(), last).is_ok());
     let late = failure(&data, last.saturating_add(Duration::from_secs(1)));
     assert!(matches!(fault(&late), CaFault::Expired { .. }));
 }
@@ -232,7 +238,7 @@ fn an_ca_may_have_only_so_many_below_it() {
     let limited = CaProfile { max_path_len: Some(1), ..profile("root", NOW) };
     let top = CertificateAuthority::new_root(key(), &limited).unwrap();
     let middle = below(&top, "middle");
-    assert!(Ca::read("org1-ca", &secret(&[&middle, &top]), NOW).is_ok());
+    assert!(Ca::read("org1-ca", &secret(&[&middle, &top]), &KeyPlace::default(), NOW).is_ok());
     let issuer = below(&middle, "ca");
     let error = failure(&secret(&[&issuer, &middle, &top]), NOW);
     assert!(matches!(fault(&error), CaFault::PathLength { limit: 1, below: 2, .. }), "{error}");

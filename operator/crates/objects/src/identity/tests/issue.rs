@@ -4,7 +4,7 @@ use weft_model::pki::Reason;
 use weft_msp::{Msp, SigningIdentity};
 use weft_types::Signer;
 
-use super::super::{Decision, IdentityError, ca, hash};
+use super::super::{Decision, IdentityError, hash};
 use super::super::{Ensured, Hold, Issued};
 use super::*;
 
@@ -69,8 +69,9 @@ fn a_signing_certificate_stands_alone_and_a_tls_certificate_with_its_chain() {
 fn a_certificate_for_encryption_is_renewed_with_the_others_and_is_no_identity() {
     let (suite, tls_suite) = (Suite::Sm2Sm3, Suite::Sm2Sm3);
     let double = Certificates { suite, tls_suite, encryption: true, ..certificates() };
-    let [identity, tls] =
-        RootUse::ALL.map(|use_| Ca::make(name_of(use_), use_, &double, NOW).unwrap().ca);
+    let [identity, tls] = RootUse::ALL.map(|use_| {
+        Ca::make("ca", name_of(use_), use_, &double, &KeyPlace::default(), NOW).unwrap().ca
+    });
     let with = |kinds| CaPair::new(msp_id(), identity.clone(), tls.clone(), kinds).unwrap();
     let (cas, late) = (with(double), NOW.saturating_add(days(60)));
     let before = first(&cas);
@@ -222,7 +223,7 @@ fn cas_that_make_up_no_msp_are_refused() {
     .unwrap();
     let issuer = below(&upper, "ca");
     let now = NOW.saturating_add(days(2));
-    let identity = Ca::read("own", &secret(&[&issuer, &late]), now).unwrap();
+    let identity = Ca::read("own", &secret(&[&issuer, &late]), &KeyPlace::default(), now).unwrap();
     let tls = managed(RootUse::Tls, NOW);
     let error = CaPair::new(msp_id(), identity, tls, certificates()).unwrap_err();
     assert!(matches!(error, IdentityError::Msp { .. }), "{error}");
@@ -258,7 +259,7 @@ fn identities_from_before_and_after_the_renewal_of_their_ca_are_valid() {
     let old = root("ca");
     let tls = managed(RootUse::Tls, NOW);
     let with = |identity: Ca| CaPair::new(msp_id(), identity, tls.clone(), certificates()).unwrap();
-    let before = with(Ca::read("own", &secret(&[&old]), NOW).unwrap());
+    let before = with(Ca::read("own", &secret(&[&old]), &KeyPlace::default(), NOW).unwrap());
     let soon = NOW.saturating_add(days(3500));
     let data = ensure(&before, None, soon).data.unwrap();
 
@@ -268,7 +269,7 @@ fn identities_from_before_and_after_the_renewal_of_their_ca_are_valid() {
         (before.identity().fingerprint(), published(&bundle(&before), RootUse::Identity));
     let renewed = secret(&[&new]);
     let seen = Held { recorded: Some(&recorded), published: &published, ..held(&renewed) };
-    let Ok(Decision::Renewed(ca)) = ca::decide(&seen, now) else { panic!() };
+    let Ok(Decision::Renewed(ca)) = decide(&seen, now) else { panic!() };
     let after = with(ca);
     let ensured = ensure(&after, Some(&data), now);
     assert_eq!(ensured.issued, [issued(LeafUsage::Identity, Reason::IssuerRenewed)]);
@@ -297,7 +298,7 @@ fn identities_from_before_and_after_the_renewal_of_their_ca_are_valid() {
         (after.identity().fingerprint(), self::published(&bundle(&after), RootUse::Identity));
     let seen = Held { recorded: Some(&recorded), published: &published, ..held(&renewed) };
     let late = old.certificate().not_after().saturating_sub(days(2));
-    let Ok(Decision::Use(ca)) = ca::decide(&seen, late) else { panic!() };
+    let Ok(Decision::Use(ca)) = decide(&seen, late) else { panic!() };
     let listed = on_channel(&with(ca));
     assert_eq!(listed.root_certificates()[0].not_after(), new.certificate().not_after());
 }
@@ -307,7 +308,7 @@ fn a_renewed_root_takes_over_only_after_the_ca_below_it_is_renewed_too() {
     let old = root("root");
     let issuing = below(&old, "issuing");
     let tls = managed(RootUse::Tls, NOW);
-    let first = Ca::read("own", &secret(&[&issuing, &old]), NOW).unwrap();
+    let first = Ca::read("own", &secret(&[&issuing, &old]), &KeyPlace::default(), NOW).unwrap();
     let before = CaPair::new(msp_id(), first, tls, certificates()).unwrap();
     let renewal = profile("root", NOW.saturating_add(days(3000)));
     let new = CertificateAuthority::new_root(old.key().clone(), &renewal).unwrap();
@@ -316,7 +317,7 @@ fn a_renewed_root_takes_over_only_after_the_ca_below_it_is_renewed_too() {
     let data = secret(&[&issuing, &new]);
     let seen = Held { recorded: Some(&recorded), published: &published, ..held(&data) };
     let late = old.certificate().not_after().saturating_sub(days(2));
-    let Ok(Decision::Use(ca)) = ca::decide(&seen, late) else { panic!() };
+    let Ok(Decision::Use(ca)) = decide(&seen, late) else { panic!() };
     assert!(ca.roots().contains(old.certificate()));
 }
 

@@ -8,6 +8,7 @@ mod issue;
 mod leak;
 mod mounted;
 mod secrecy;
+mod signer;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,7 +21,7 @@ use weft_model::Certificates;
 use weft_model::pki::{Leaf, RootUse};
 use weft_types::{MspId, Timestamp};
 
-use super::{Ca, CaPair, Held, Origin, SecretData};
+use super::{Ca, CaError, CaPair, Decision, Held, KeyPlace, Origin, SecretData};
 use crate::names::key;
 
 const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
@@ -93,6 +94,10 @@ fn secret(chain: &[&CertificateAuthority]) -> SecretData {
     ])
 }
 
+fn decide(held: &Held<'_>, now: Timestamp) -> Result<Decision, CaError> {
+    super::ca::decide(held, &KeyPlace::default(), now)
+}
+
 fn held(data: &SecretData) -> Held<'_> {
     Held {
         secret: "org1-ca",
@@ -104,7 +109,7 @@ fn held(data: &SecretData) -> Held<'_> {
 }
 
 fn managed(use_: RootUse, now: Timestamp) -> Ca {
-    Ca::make(name_of(use_), use_, &certificates(), now).unwrap().ca
+    Ca::make("ca", name_of(use_), use_, &certificates(), &KeyPlace::default(), now).unwrap().ca
 }
 
 fn cas() -> CaPair {
@@ -129,7 +134,8 @@ fn own(depth: usize, now: Timestamp) -> CaPair {
             let lower = upper.new_intermediate(key(), &profile).unwrap();
             chain.insert(0, lower);
         }
-        Ca::read("own", &secret(&chain.iter().collect::<Vec<_>>()), now).unwrap()
+        Ca::read("own", &secret(&chain.iter().collect::<Vec<_>>()), &KeyPlace::default(), now)
+            .unwrap()
     };
     CaPair::new(msp_id(), ca("ca"), ca("tlsca"), certificates()).unwrap()
 }

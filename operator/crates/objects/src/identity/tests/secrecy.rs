@@ -5,7 +5,6 @@ use std::fmt::Debug;
 
 use weft_model::bundle::parse;
 
-use super::super::ca::decide;
 use super::super::hash;
 use super::super::issue::Hold;
 use super::*;
@@ -49,9 +48,24 @@ impl Canaries {
 
 #[test]
 fn values_do_not_show_keys() {
-    let made =
-        Ca::make(name_of(RootUse::Identity), RootUse::Identity, &certificates(), NOW).unwrap();
-    let tls = Ca::make(name_of(RootUse::Tls), RootUse::Tls, &certificates(), NOW).unwrap();
+    let made = Ca::make(
+        "ca",
+        name_of(RootUse::Identity),
+        RootUse::Identity,
+        &certificates(),
+        &KeyPlace::default(),
+        NOW,
+    )
+    .unwrap();
+    let tls = Ca::make(
+        "ca",
+        name_of(RootUse::Tls),
+        RootUse::Tls,
+        &certificates(),
+        &KeyPlace::default(),
+        NOW,
+    )
+    .unwrap();
     let cas = CaPair::new(msp_id(), made.ca.clone(), tls.ca.clone(), certificates()).unwrap();
     let ensured = cas.ensure(&leaves(), None, Hold::Nothing, NOW).unwrap();
     let data = ensured.data.as_ref().unwrap();
@@ -68,8 +82,15 @@ fn values_do_not_show_keys() {
 /// A key where something else belongs, and a key that is almost one.
 #[test]
 fn errors_do_not_reveal_keys() {
-    let made =
-        Ca::make(name_of(RootUse::Identity), RootUse::Identity, &certificates(), NOW).unwrap();
+    let made = Ca::make(
+        "ca",
+        name_of(RootUse::Identity),
+        RootUse::Identity,
+        &certificates(),
+        &KeyPlace::default(),
+        NOW,
+    )
+    .unwrap();
     let cas = cas();
     let data = cas.ensure(&leaves(), None, Hold::Nothing, NOW).unwrap().data.unwrap();
     let canaries = Canaries(Canaries::of(&[&made.data, &data]).0.split_off(1));
