@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use weft_client::Call;
+use weft_crypto::reference::KeyReference;
 use weft_crypto::{Certificate, PrivateKey, PublicKey};
 use weft_e2e::cluster::fixture::{CHANNEL, READY, SMALL};
 use weft_e2e::cluster::stores::SECRETS;
 use weft_e2e::cluster::{Fixture, Namespace, Stores};
 use weft_e2e::load::{Pace, Persistent, assert_all_there};
 use weft_e2e::page;
-use weft_keyfile::reference::KeyReference;
 use weft_objects::names::Group;
 
 use crate::cluster_backup::apply;

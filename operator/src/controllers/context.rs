@@ -1,24 +1,31 @@
 //! What every controller works with.
 
+use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use kube::{Resource, ResourceExt};
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use weft_converge::Connections;
 use weft_converge::enrollment::Enrollments;
+use weft_crypto::Digest;
+use weft_crypto::reference::SignerAccess;
 use weft_objects::names::{CLUSTER_DOMAIN, service_host};
 use weft_objects::packages::Toolchains;
 use weft_rpc::clock;
 use weft_types::Timestamp;
 
-use super::key_service::Unstored;
 use super::shipments::Shipments;
 use super::stores::{Cached, Stores, find, select};
 use crate::apply::{Applier, ApplyError, Refusals};
 use crate::events::Events;
 use crate::metrics::{Metrics, ObjectKey};
 use crate::workload_identity::WorkloadIdentity;
+
+/// The signers' clients whose keys no Secret has yet, by the signer's CA and by holder. A signer keeps each key for
+/// good, so an attempt that fails again and again must ask for the same key each time.
+pub type Unstored = Arc<Mutex<HashMap<(Digest, String), SignerAccess>>>;
 
 /// What every controller works with. Cheap to clone.
 #[derive(Clone)]

@@ -1,22 +1,14 @@
 //! How the operator reaches a group's signer. It dials the signer's Service, and never an address from a
 //! Secret.
 
-use std::collections::HashMap;
-use std::sync::Arc;
-
-use parking_lot::Mutex;
-use weft_crypto::{Digest, KeyError, PrivateKey};
-use weft_keyfile::reference::{KeyReference, SignerAccess};
+use weft_crypto::reference::{KeyReference, SignerAccess};
+use weft_crypto::{KeyError, PrivateKey};
 use weft_model::text::report;
 use weft_objects::identity::{KeyPlace, KeyService, SignerCa};
 use weft_objects::names::{Group, port};
 
-use super::context::Context;
+use super::context::{Context, Unstored};
 use super::stores::find;
-
-/// The clients whose keys no Secret has yet, by the signer's CA and by holder. A signer keeps each key for
-/// good, so an attempt that fails again and again must ask for the same key each time.
-pub type Unstored = Arc<Mutex<HashMap<(Digest, String), SignerAccess>>>;
 
 /// The signer of one group.
 #[derive(Clone)]

@@ -27,7 +27,7 @@ pub mod endpoints;
 pub mod error;
 mod generated;
 pub mod group;
-pub mod key_service;
+mod key_service;
 pub mod msps;
 pub mod namespaces;
 pub mod network;

@@ -2,8 +2,8 @@
 
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
+use weft_crypto::reference::KeyReference;
 use weft_crypto::{KeyError, PrivateKey, Scheme, SignError, Signer};
-use weft_keyfile::reference::KeyReference;
 use weft_objects::group::labels_of;
 use weft_objects::names::{Group, component, label, port};
 use weft_objects::resources::labels::{self, label_of};

@@ -11,7 +11,7 @@ use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::{Resource, ResourceExt};
 use weft_api::UserRole;
-use weft_keyfile::reference::KeyReference;
+use weft_crypto::reference::KeyReference;
 use weft_model::text::{counted, report};
 use weft_objects::conditions::{Finding, kind};
 use weft_objects::group::{GroupSpec, NodeError, labels_of};
@@ -61,7 +61,8 @@ pub(super) async fn ensure(
     };
     let ca = SignerCa::read(&spec.group, &data).map_err(unusable)?;
     if let Some(wanted) = &spec.ca.signer {
-        let signer = Signer { spec: wanted, group: spec };
+        let group = spec.node_group();
+        let signer = Signer { spec: wanted, group: &group, node: &spec.node, owner: &spec.owner };
         let deployment = signer.deployment(&context.node_image);
         let deployment = deployment.map_err(NodeError::Resource).map_err(GroupError::Node)?;
         let context = with_second_owner(context, spec);

@@ -30,6 +30,7 @@ pub mod name;
 mod parsed;
 pub mod pem;
 pub mod random;
+pub mod reference;
 mod scheme;
 #[cfg(feature = "seeded")]
 pub mod seeded;

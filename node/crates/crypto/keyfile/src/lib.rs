@@ -13,7 +13,6 @@
 //! process.
 
 pub mod pkcs8;
-pub mod reference;
 
 use std::io::Read as _;
 use std::num::NonZero;

@@ -8,7 +8,7 @@
 //! signer:address=signer.example:7060;key=peer0?root=ca.crt&cert=client.crt&cert-key=client.key
 //! ```
 //!
-//! It may also hold a [reference](weft_keyfile::reference) to a key that a signer has created.
+//! It may also hold a [reference](weft_crypto::reference) to a key that a signer has created.
 //!
 //! So nodes, CAs and the command line need no setting for it. Relative paths start at the folder of
 //! the key file. A URI names code to load and files to read: it must come from the owner of the
@@ -30,7 +30,7 @@ mod wrapping;
 use std::path::Path;
 
 use weft_crypto::PrivateKey;
-use weft_keyfile::reference::KeyReference;
+use weft_crypto::reference::KeyReference;
 
 pub use error::KeystoreError;
 pub use remote::{create_key, open_reference};

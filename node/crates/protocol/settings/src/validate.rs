@@ -1,6 +1,8 @@
 //! Checks of fields and of the relations between them. The error lists all problems, each with the
 //! path of its field.
 
+mod signer;
+
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -11,7 +13,7 @@ use crate::pruning::{self, Owner};
 use crate::shared::{Backup, ClientAuth, Limits, Logging, Msp, Operations, Storage, Tls};
 use crate::{
     AddressOverride, CaSettings, EncryptionScope, Kafka, KeyPair, OrdererSettings, PeerSettings,
-    Problem, SaslMechanism, Settings, SettingsError, SignerSettings, SignerVault,
+    Problem, SaslMechanism, Settings, SettingsError,
 };
 
 impl Settings for OrdererSettings {
@@ -193,36 +195,6 @@ impl Settings for CaSettings {
     }
 }
 
-impl Settings for SignerSettings {
-    fn validate(&self) -> Result<(), SettingsError> {
-        let mut check = Check::default();
-        check.address("listen", &self.listen);
-        check.tls(&self.tls);
-        check.operations(&self.operations);
-        check.limits(&self.limits);
-        check.logging(&self.logging);
-        let has_store = check.key_store(self);
-        if !(self.client_keys && self.keys.is_empty()) {
-            check.names("keys", self.keys.iter().map(|key| key.name.as_str()).collect());
-        }
-        for (index, key) in self.keys.iter().enumerate() {
-            if !has_store {
-                check.set(&format!("keys[{index}].key"), &key.key);
-            }
-            check.filled(&format!("keys[{index}].clients"), &key.clients);
-        }
-        check.finish()
-    }
-
-    fn resolve_paths(&mut self, base: &Path) {
-        let keys = self.keys.iter_mut().map(|one| &mut one.key);
-        resolve(base, keys.chain([&mut self.logging.file.path]));
-        resolve(base, [&mut self.pkcs11.module, &mut self.pkcs11.pin_file]);
-        resolve(base, self.vault.root_cas.iter_mut().chain([&mut self.vault.token_file]));
-        resolve_tls(base, &mut self.tls, &mut self.operations);
-    }
-}
-
 fn resolve<'a>(base: &Path, paths: impl IntoIterator<Item = &'a mut PathBuf>) {
     for path in paths {
         if !path.as_os_str().is_empty() {
@@ -266,31 +238,6 @@ impl Check {
         if list.is_empty() {
             self.problem(path, "must have at least one entry");
         }
-    }
-
-    /// Returns whether a signer has Vault or a token.
-    fn key_store(&mut self, settings: &SignerSettings) -> bool {
-        let SignerSettings { vault, pkcs11, .. } = settings;
-        let (has_vault, has_token) =
-            (!vault.address.is_empty(), !pkcs11.module.as_os_str().is_empty());
-        if has_vault {
-            self.set("vault.tokenFile", &vault.token_file);
-            self.text("vault.mount", &vault.mount);
-            if !SignerVault::is_protected(&vault.address) {
-                self.problem("vault.address", SignerVault::UNPROTECTED);
-            }
-        }
-        if has_token {
-            self.text("pkcs11.token", &pkcs11.token);
-            self.set("pkcs11.pinFile", &pkcs11.pin_file);
-        }
-        if has_vault && has_token {
-            self.problem("pkcs11.module", "excludes vault.address");
-        }
-        if settings.client_keys && !has_vault && !has_token {
-            self.problem("clientKeys", "needs vault.address or pkcs11.module");
-        }
-        has_vault || has_token
     }
 
     /// The names of a list's entries. They may become those of folders.

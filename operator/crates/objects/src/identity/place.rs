@@ -4,8 +4,8 @@
 use std::fmt;
 use std::sync::Arc;
 
+use weft_crypto::reference::KeyReference;
 use weft_crypto::{KeyError, LeafUsage, PrivateKey, Scheme, SignError, Signer, Suite};
-use weft_keyfile::reference::KeyReference;
 use weft_model::pki::{self, IssueError, Leaf, Role};
 use zeroize::Zeroizing;
 

@@ -4,11 +4,11 @@
 use std::time::Duration;
 
 use k8s_openapi::ByteString;
+use weft_crypto::reference::SignerAccess;
 use weft_crypto::{
     CaError, CaProfile, Certificate, CertificateAuthority, LeafProfile, LeafUsage, Name,
     PrivateKey, SubjectAltName, Validity,
 };
-use weft_keyfile::reference::SignerAccess;
 use weft_types::Timestamp;
 
 use super::{SecretData, text};

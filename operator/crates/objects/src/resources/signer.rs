@@ -8,19 +8,19 @@ use k8s_openapi::api::core::v1::{
 };
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use weft_api::{Pkcs11Spec, PodOptions, SignerSpec, VaultSpec};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
+use weft_api::{NodeSpec, Pkcs11Spec, PodOptions, SignerSpec, VaultSpec};
 use weft_model::node_settings::without_defaults;
 use weft_settings::{LogFormat, SignerSettings, SignerToken, key_tables};
 
 use super::budget::one_at_a_time;
+use super::group::NodeGroup;
 use super::labels::{self, Labels};
 use super::network_policy::{allow, here, ingress, operations, operator};
 use super::pod::{self, Program};
 use super::ports::port_name;
 use super::{ResourceError, meta, node, options, selector, service_port};
-use crate::group::{GroupSpec, labels_of};
-use crate::names::{annotation, component, key, label, path, port};
+use crate::names::{annotation, component, key, path, port};
 
 const GRPC: &str = "grpc";
 const PORTS: [(&str, u16); 2] =
@@ -36,7 +36,11 @@ pub struct Signer<'a> {
     /// Its spec.
     pub spec: &'a SignerSpec,
     /// Whose it is.
-    pub group: &'a GroupSpec,
+    pub group: &'a NodeGroup,
+    /// How that group's nodes run: it takes their image and placement.
+    pub node: &'a NodeSpec,
+    /// The object that the group is made for.
+    pub owner: &'a OwnerReference,
 }
 
 impl Signer<'_> {
@@ -45,8 +49,8 @@ impl Signer<'_> {
     }
 
     fn meta(self) -> ObjectMeta {
-        let GroupSpec { group, namespace, owner, .. } = self.group;
-        meta(&group.signer(), namespace, self.labels(), Some(owner))
+        let NodeGroup { group, namespace, .. } = self.group;
+        meta(&group.signer(), namespace, self.labels(), Some(self.owner))
     }
 
     /// Its settings.
@@ -61,7 +65,7 @@ impl Signer<'_> {
         settings.tls.root_cas = vec![file(key::CA_ROOT)];
         settings.operations.listen = format!("0.0.0.0:{}", port::SIGNER_OPERATIONS);
         settings.logging.format = LogFormat::Json;
-        settings.limits.key_tables = key_tables::limit_of_group(&self.group.node.config);
+        settings.limits.key_tables = key_tables::limit_of_group(&self.node.config);
         if let Some(spec) = self.spec.vault.clone() {
             let vault = &mut settings.vault;
             vault.address = spec.address;
@@ -91,16 +95,10 @@ impl Signer<'_> {
 
     /// It is open to the operator, and to the group's own nodes, CA server and console.
     pub fn policy(self) -> NetworkPolicy {
-        let (organization, nodes) = labels_of(&self.group.group);
-        let own = [nodes, component::CA_SERVER, component::CONSOLE].map(|component| {
-            let mut pods = Labels::from([
-                (label::NETWORK.to_owned(), labels::value(&self.group.network)),
-                (label::COMPONENT.to_owned(), component.to_owned()),
-            ]);
-            let name = |name| (label::ORGANIZATION.to_owned(), labels::value(name));
-            pods.extend(organization.map(name));
-            here(selector(pods))
-        });
+        let NodeGroup { group, network, .. } = self.group;
+        let server = labels::for_part(group, network, component::CA_SERVER);
+        let own = [self.group.selector(), server, labels::for_console(group, network)];
+        let own = own.map(|pods| here(selector(pods)));
         let rules = vec![
             allow(port::SIGNER, own.into_iter().chain([operator()]).collect()),
             allow(port::SIGNER_OPERATIONS, operations()),
@@ -119,7 +117,7 @@ impl Signer<'_> {
     /// # Errors
     /// [`ResourceError::Pod`] for an option that Kubernetes does not have.
     pub fn deployment(self, image: &str) -> Result<Deployment, ResourceError> {
-        let (name, nodes) = (self.group.group.signer(), &self.group.node);
+        let (name, nodes) = (self.group.group.signer(), self.node);
         let program = Program {
             name: &name,
             command: "signer",

@@ -2,8 +2,8 @@
 
 use std::sync::{Arc, Mutex};
 
+use weft_crypto::reference::KeyReference;
 use weft_crypto::{KeyError, Scheme, SignError, Signer};
-use weft_keyfile::reference::KeyReference;
 use weft_model::NodeKind;
 use weft_model::pki::rollover::{CaRef, Phase, Rollover};
 use weft_model::pki::{Role, node_leaves, user_leaves};

@@ -7,8 +7,9 @@
 //! The parts after the address are DER in hexadecimal. They are not PEM, so that no program mistakes the
 //! client's TLS key for the signing key.
 
-use weft_crypto::{Certificate, KeyError, PrivateKey, PublicKey};
 use zeroize::Zeroizing;
+
+use crate::{Certificate, KeyError, PrivateKey, PublicKey};
 
 const SCHEME: &str = "signer-key:";
 
