@@ -132,8 +132,11 @@ impl Signer for SignerService {
         let (client, SignRequest { key, scheme, message }) =
             (Client::of(&request)?, request.get_ref());
         let scheme = Scheme::ALL.into_iter().find(|one| one.name() == scheme);
-        let scheme = scheme.ok_or_else(|| Status::invalid_argument("the scheme is unknown"))?;
-        let sign = || self.key(&client, key)?.sign_as(scheme, message).map_err(failed);
+        let sign = || {
+            let key = self.key(&client, key)?;
+            let scheme = scheme.ok_or_else(|| Status::invalid_argument("the scheme is unknown"))?;
+            key.sign_as(scheme, message).map_err(failed)
+        };
         Ok(Response::new(SignResponse { signature: blocking(sign).await?.into() }))
     }
 
